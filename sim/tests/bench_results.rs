@@ -106,7 +106,7 @@ fn sync_figures_are_compared_only_if_the_baseline_has_them() {
 #[test]
 fn page_of_one_mode_names_no_other() {
     let page = throughput::page(&[shipped_mode("caspaxos")], &committed());
-    assert!(page.contains("## By distance") && !page.contains("## By buffers"));
+    assert!(page.contains("## By distance") && !page.contains("## By interval"));
     for mode in SHIPPED {
         assert_eq!(page.contains(mode.name()), mode.name() == "caspaxos");
     }
@@ -126,7 +126,7 @@ fn page_shows_each_of_its_pictures() {
 
 #[test]
 fn readme_has_the_headline_figures() {
-    let page = throughput::page(&SHIPPED, &committed());
+    let page = include_str!("../../reports/throughput.md");
     let table = page.split("\n\n").find(|text| text.starts_with('|'));
     let table = table.expect("the page has tables");
     let readme = Path::new(env!("CARGO_MANIFEST_DIR")).join("../README.md");

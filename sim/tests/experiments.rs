@@ -146,6 +146,55 @@ fn check_fails_only_for_a_worse_figure_or_a_missing_case() {
 }
 
 #[test]
+fn gate_compares_times_at_the_rate_and_within_the_bound_of_the_baseline() {
+    let folder = Folder::new();
+    let bench = "bench raft.toml --option cpu.message=1ms --option disk.flush";
+    folder.run(&format!("{bench}=1ms --slo p99=200ms --json base.json"), 0);
+    let (slower, _) = folder.run(&format!("{bench}=10ms --check base.json"), 1);
+    assert!(
+        slower
+            .lines()
+            .any(|it| it.contains("| response ms |") && it.contains("**worse**")),
+        "{slower}"
+    );
+    let (_, error) = folder.run(&format!("{bench}=1ms --slo p99=1s --check base.json"), 3);
+    assert!(error.contains("p99=200ms,lag=2s"), "{error}");
+    folder.write("old.json", r#"{"scenario":"raft","varied":{},"offered_per_s":50,"ok_per_s":50,"latency_ms":{"p50":20}}"#);
+    assert!(
+        folder
+            .run(&format!("{bench}=1ms --check old.json"), 0)
+            .0
+            .contains("has no bound")
+    );
+    assert!(
+        folder
+            .run("bench raft.toml --slo p95=1s", 3)
+            .1
+            .contains("p99=50ms,lag=1s")
+    );
+}
+
+#[test]
+fn search_keeps_a_lasting_fault_and_moves_two_keys_together() {
+    let folder = Folder::new();
+    let text = "mode = 'raft'\nnodes = 3\nseeds = '0..1'\nduration = '2s'\ncpu.message = '1ms'\n\
+        workload = { clients = 3, rate = '50/s', keys = 100, mix = { put = 1 } }\n\
+        fault = [{ at = '0s', for = '2s', slow_cpu = { on = 'all', factor = 2 } }]";
+    folder.write("slow.toml", text);
+    let line = "bench slow.toml --vary fault.0.slow_cpu.factor+workload.keys=2+100,4+200 --slo p99=300ms --json";
+    let cells = lines(&folder.run(line, 0).0);
+    let [fast, slow] = [0, 1].map(|it| number(&cells[it]["ok_per_s"]));
+    assert!(
+        cells.len() == 2 && (1.6..2.6).contains(&(fast / slow)),
+        "{cells:?}"
+    );
+    assert!(
+        number(&cells[0]["peak_per_s"]) >= fast && number(&cells[0]["cost"]["flushes"]) > 2.0,
+        "{cells:?}"
+    );
+}
+
+#[test]
 fn matrix_has_a_line_for_each_cell_with_median_and_spread() {
     let line = "run raft.toml --vary nodes=3,5 --vary election=150ms..300ms,1s..2s --option fault.0.at=3s --json";
     let (out, table) = Folder::new().run(line, 0);

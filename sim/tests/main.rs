@@ -59,6 +59,7 @@ mod shrinking;
 mod stopped_runs;
 mod streams;
 mod sweep;
+mod throughput;
 mod timeline;
 mod trace_util;
 mod traces;

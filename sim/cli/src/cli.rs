@@ -41,6 +41,7 @@ use std::ffi::OsString;
 use std::io::{self, IsTerminal};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
+use std::sync::Mutex;
 use std::thread;
 
 use clap::{Parser, Subcommand};
@@ -55,7 +56,7 @@ use self::files::{file, try_reports};
 pub use self::in_test::{TestHost, run_in_test};
 use netsplit_report::escapes;
 use netsplit_report::output::stdout::{self, print};
-use netsplit_report::output::{create, replaced, try_folder, try_target, write, wrong};
+use netsplit_report::output::{create, lock, replaced, try_folder, try_target, write, wrong};
 use netsplit_report::terminal::for_log;
 use netsplit_report::{diagnostic, editor_schema, list, manual, schema, verdict};
 
@@ -118,6 +119,13 @@ enum Command {
     Man(help_files::ManArgs),
 }
 
+/// The running command, as a user would type it.
+static COMMAND_LINE: Mutex<String> = Mutex::new(String::new());
+
+pub(crate) fn command_line() -> String {
+    lock(&COMMAND_LINE).clone()
+}
+
 /// Context of a command.
 struct Testbed<'a> {
     modes: &'a [&'a dyn AnyMode],
@@ -143,6 +151,11 @@ pub fn run(
     args: impl IntoIterator<Item = OsString>,
 ) -> u8 {
     let args: Vec<OsString> = args.into_iter().collect();
+    let words = args
+        .iter()
+        .skip(1)
+        .map(|it| netsplit_format::source::shell_word(&it.to_string_lossy()));
+    let arguments = Vec::from_iter(words).join(" ");
     let program = args.first().map(Path::new).and_then(Path::file_stem);
     let testbed = Testbed {
         modes,
@@ -153,6 +166,7 @@ pub fn run(
             })
         }),
     };
+    *lock(&COMMAND_LINE) = verdict::invocation(&testbed.program, &arguments);
     let cli = match Cli::try_parse_from(&args) {
         Ok(cli) => cli,
         Err(error) => {

@@ -184,6 +184,10 @@ pub struct CpuFile {
     /// Additional time for each 1024 bytes of it. Default: that of the machine.
     #[schemars(with = "Option<Length>")]
     pub kib: Option<Span>,
+    /// Time for each system call of a real server, which a machine charges in place of `message`. Default: that of the machine, or under
+    /// `bench` that of `gce_8_vcpu`.
+    #[schemars(with = "Option<Length>")]
+    pub call: Option<Spanned<Span>>,
 }
 
 /// Clock errors.

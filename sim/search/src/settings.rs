@@ -100,8 +100,8 @@ impl Origin {
 pub struct Matrix {
     /// The settings that all cells have.
     pub fixed: Vec<Setting>,
-    /// The values of each varied key.
-    pub axes: Vec<Vec<Setting>>,
+    /// For each `--vary`, the values that its keys have together.
+    pub axes: Vec<Vec<Vec<Setting>>>,
 }
 
 /// A file with one value for each varied key.
@@ -118,7 +118,9 @@ impl Matrix {
     pub fn parse(options: &[String], vary: &[String]) -> Result<Matrix, miette::Report> {
         let mut matrix = Matrix::default();
         for argument in options {
-            matrix.fixed.extend(settings("--option", argument)?);
+            matrix
+                .fixed
+                .extend(settings("--option", argument)?.concat());
         }
         for argument in vary {
             matrix.axes.push(settings("--vary", argument)?);
@@ -136,7 +138,9 @@ impl Matrix {
 
     /// One setting of each key.
     fn keys(&self) -> impl Iterator<Item = &Setting> {
-        self.fixed.iter().chain(self.axes.iter().map(|it| &it[0]))
+        self.fixed
+            .iter()
+            .chain(self.axes.iter().flat_map(|it| &it[0]))
     }
 
     /// The first setting at or below one of these paths, as it was typed.
@@ -164,9 +168,9 @@ impl Matrix {
             let pairs = cells
                 .iter()
                 .flat_map(|it| axis.iter().map(move |v| (it, v)));
-            let with = |(cell, value): (&Cell, &Setting)| {
+            let with = |(cell, value): (&Cell, &Vec<Setting>)| {
                 let mut cell = cell.clone();
-                cell.varied.push(value.clone());
+                cell.varied.extend_from_slice(value);
                 cell
             };
             cells = pairs.map(with).collect();
@@ -218,8 +222,8 @@ impl Matrix {
     }
 }
 
-/// Settings of one argument: one for `--option`, and one for each value of `--vary`.
-fn settings(flag: &'static str, argument: &str) -> Result<Vec<Setting>, miette::Report> {
+/// Settings of one argument: one for `--option`, and for each value of `--vary` one for each of its keys, which `+` joins.
+fn settings(flag: &'static str, argument: &str) -> Result<Vec<Vec<Setting>>, miette::Report> {
     let is_list = flag == "--vary";
     let wrong = |why: String| {
         let help = match is_list {
@@ -230,29 +234,58 @@ fn settings(flag: &'static str, argument: &str) -> Result<Vec<Setting>, miette::
         };
         miette::miette!(help = help, "{flag} {}: {why}", shell_word(argument))
     };
-    let (name, values) = (argument.split_once('=')).ok_or_else(|| wrong("no `=`".into()))?;
-    let mut path = syntax::path(name).map_err(wrong)?;
-    if !TOP.contains(&path[0].as_str()) {
-        path.insert(0, "options".into());
-    }
-    let texts = match is_list {
-        true => syntax::split(values, ',').map_err(wrong)?,
-        false => vec![values.trim()],
+    let (names, values) = (argument.split_once('=')).ok_or_else(|| wrong("no `=`".into()))?;
+    let (names, texts) = match is_list {
+        true => (
+            syntax::split(names, '+').map_err(wrong)?,
+            syntax::split(values, ',').map_err(wrong)?,
+        ),
+        false => (vec![names.trim()], vec![values.trim()]),
     };
-    let mut all: Vec<Setting> = Vec::new();
-    for text in texts {
-        let value = (text != "default").then(|| syntax::value(text));
-        let value = value.transpose().map_err(wrong)?;
-        if all.iter().any(|it| it.value == value) {
-            return Err(wrong(format!("`{text}` is there twice")));
+    let setting = |name: &str, text: &str| {
+        let mut path = syntax::path(name)?;
+        if !TOP.contains(&path[0].as_str()) {
+            path.insert(0, "options".into());
         }
-        all.push(Setting {
+        let value = (text != "default")
+            .then(|| syntax::value(text))
+            .transpose()?;
+        Ok(Setting {
             flag,
-            name: name.trim().to_owned(),
-            path: path.clone(),
+            name: name.to_owned(),
+            path,
             text: text.to_owned(),
             value,
-        });
+        })
+    };
+    let mut all: Vec<Vec<Setting>> = Vec::new();
+    for text in texts {
+        let parts = if names.len() > 1 {
+            syntax::split(text, '+').map_err(wrong)?
+        } else {
+            vec![text]
+        };
+        if parts.len() > 1 && parts.len() != names.len() {
+            return Err(wrong(format!(
+                "`{text}` needs one value for all {} keys, or one for each",
+                names.len()
+            )));
+        }
+        let together = names
+            .iter()
+            .zip(parts.iter().cycle())
+            .map(|(name, text)| setting(name, text));
+        let together = together
+            .collect::<Result<Vec<_>, String>>()
+            .map_err(wrong)?;
+        if all.iter().any(|it| {
+            it.iter()
+                .map(|it| &it.value)
+                .eq(together.iter().map(|it| &it.value))
+        }) {
+            return Err(wrong(format!("`{text}` is there twice")));
+        }
+        all.push(together);
     }
     Ok(all)
 }

@@ -70,6 +70,16 @@ impl Guest {
         self.machine.set_pace(pace);
     }
 
+    /// Lets each simulated call take time, and each 1024 bytes that the guest sends or receives.
+    pub fn set_costs(&mut self, call_ns: u64, kib_ns: u64) {
+        self.machine.set_costs(call_ns, kib_ns);
+    }
+
+    /// The monotonic time until which its processor works on its last step.
+    pub fn busy_until_ns(&self) -> u64 {
+        self.machine.busy_until()
+    }
+
     /// Starts a command on the guest's machine, from the next step on. It sees the guest's files, processes and sockets, writes to
     /// its stderr, and ends with it at the latest.
     pub fn run_command(&mut self, program: &Program) -> Result<CommandId, StartError> {

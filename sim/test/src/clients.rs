@@ -2,14 +2,15 @@
 
 use std::time::Duration;
 
-use netsplit::Outcome;
+use netsplit::{NodeId, Outcome, Time};
 use netsplit_async::time::{sleep, timeout};
 use netsplit_async::{Operations, hosts, random};
-use netsplit_workloads::calls::{self, Call, Choice, Request, Response};
+use netsplit_testbed::world::current_step;
+use netsplit_workloads::calls::{self, Call, Choice, Observers, Request, Response};
 use toml::Table;
 
 use crate::kv::KvClients;
-use crate::service::{Options, Planned};
+use crate::service::{Options, Planned, TestRun};
 use crate::workload::{Ask, Op};
 
 /// Time from an operation without success to the next request.
@@ -26,6 +27,14 @@ pub(crate) enum Clients {
         expect(dead_code, reason = "only binaries have one")
     )]
     Ready(Table),
+}
+
+/// Calls the observers of the run with its time, if it has any.
+fn with_observers<R>(call: impl FnOnce(&mut Observers, Time) -> R) -> Option<R> {
+    Some(call(
+        TestRun::current().borrow_mut().observers.as_mut()?,
+        current_step::get()?.0,
+    ))
 }
 
 impl Clients {
@@ -60,14 +69,65 @@ impl Clients {
         }
     }
 
-    /// The `main` of the client with this number.
+    /// The `main` of a client in a run whose performance is measured. The last ones are observers.
+    async fn measure(
+        &self,
+        (me, own): (NodeId, NodeId),
+        patience: Duration,
+        mut operations: Operations<Planned>,
+    ) -> Option<()> {
+        let ask = async |server, call: &Call| match timeout(
+            patience,
+            self.ask(hosts().name(server), call),
+        )
+        .await
+        {
+            Ok(Some(Outcome::Ok(response))) => Some(response),
+            _ => None,
+        };
+        while let Some(operation) = operations.next().await {
+            while with_observers(|it, _| it.has(me))? {
+                match with_observers(|it, now| it.next_read(me, now))? {
+                    Ok((read, look)) => {
+                        let response = ask(look.replica, &read).await;
+                        with_observers(|it, now| it.answered(look, response.as_ref(), now));
+                    }
+                    Err(wait) => sleep(Duration::from_nanos(wait.as_nanos())).await,
+                }
+            }
+            let (call, server) = (
+                operation.request.call()?,
+                with_observers(|it, _| it.server_for(me, own))?,
+            );
+            with_observers(|it, now| it.begun(call, now));
+            let response = ask(server, call).await;
+            with_observers(|it, now| it.ended(call, server, response.as_ref(), now));
+            match response {
+                Some(response) => operation.ok(response),
+                None => operation.unknown(),
+            }
+        }
+        Some(())
+    }
+
+    /// The `main` of a client.
     pub(crate) async fn serve(
         &self,
-        (number, servers): (u32, &[String]),
+        (me, servers): (NodeId, &[String]),
         patience: Duration,
         mut operations: Operations<Planned>,
     ) {
-        let own = (number as usize - 1) % servers.len();
+        let own = (me.number() as usize - 1) % servers.len();
+        if let Some(server) = with_observers(|_, _| hosts().resolve(&servers[own]).first().copied())
+        {
+            self.measure(
+                (me, server.unwrap_or(NodeId::server(own as u32 + 1))),
+                patience,
+                operations,
+            )
+            .await;
+            return;
+        }
         let mut asked = own;
         while let Some(operation) = operations.next().await {
             let Request::Call(call, named) = &operation.request else {

@@ -7,12 +7,12 @@ use std::time::Duration;
 use netsplit::Span;
 use netsplit_async::{Async, AsyncProcess};
 use netsplit_testbed::generate::{Overrides, Pace, ScenarioGenerator};
-use netsplit_testbed::run::{Runnable, measure_pace};
+use netsplit_testbed::run::{Measures, Runnable, measure_pace};
 use netsplit_testbed::scenario::document::{Document, merge};
 use netsplit_testbed::scenario::{ModeInfo, OperationInfo, Scenario, ScenarioError, Vocabulary};
 use netsplit_testbed::{AnyMode, Source};
 use netsplit_workloads::Limits;
-use netsplit_workloads::calls::{Choice, REPLICAS_AGREE};
+use netsplit_workloads::calls::{Choice, Observers, REPLICAS_AGREE};
 use toml::{Table, Value};
 
 use crate::clients::Clients;
@@ -234,6 +234,24 @@ impl TestMode {
         file
     }
 
+    /// The scenario whose throughput `bench` measures: writes to many keys, on a machine whose work takes time.
+    #[cfg(feature = "tools")]
+    pub(crate) fn benchmark(&self) -> Source {
+        let mut file = self
+            .script()
+            .with(&["duration"], Some(BINARIES_DURATION.into()));
+        file.set(&["machine"], Some("gce_8_vcpu".into()));
+        file.set(&["workload", "keys"], Some(10_000.into()));
+        if file.at(&["workload", "mix", "put"]).is_some() {
+            file.set(
+                &["workload", "mix"],
+                Some(Table::from_iter([("put".to_owned(), 1.into())]).into()),
+            );
+        }
+        merge(&mut file.0, self.plan.settings.0.clone());
+        Source::new("test.toml", file.write(""))
+    }
+
     /// The code of a test that injects faults itself would disturb the measurement.
     fn pace(&self) -> &Pace {
         self.plan.pace.get_or_init(|| {
@@ -262,7 +280,9 @@ impl TestMode {
 impl AnyMode for TestMode {
     fn info(&self) -> ModeInfo {
         let system = self.system();
-        system.map_or_else(ModeInfo::of::<Async<Planned>>, |system| system.info())
+        let mut info = system.map_or_else(ModeInfo::of::<Async<Planned>>, |system| system.info());
+        info.has_observers = true;
+        info
     }
 
     fn read(&self, source: &Source) -> Result<Box<dyn Runnable>, ScenarioError> {
@@ -297,8 +317,22 @@ impl AnyMode for TestMode {
             key_count: scenario.workload.keys.min(Limits::default().key_count),
             ..Limits::default()
         };
-        Ok(scenario.with_sessions(move |_, seed, options| {
-            TestRun::new(mode.clone(), options.orders(), seed, limits)
+        Ok(scenario.with_sessions(move |scenario, seed, options| {
+            let mut run = TestRun::new(mode.clone(), options.orders(), seed, limits);
+            if let Measures::Load { .. } = options.measures {
+                let replicas = scenario
+                    .servers
+                    .iter()
+                    .copied()
+                    .filter(|it| it.letter() == scenario.servers[0].letter());
+                let counts = (scenario.workload.clients, scenario.servers.len());
+                run.observers = Some(Observers::new(
+                    &mode.service_options(),
+                    replicas.collect(),
+                    counts,
+                ));
+            }
+            run
         }))
     }
 

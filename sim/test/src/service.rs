@@ -11,6 +11,7 @@ use netsplit::{
 use netsplit_async::{Async, AsyncProcess, Class, Memory, Operations, Service, spawn};
 use netsplit_checkers::claims;
 use netsplit_report::testing::SERVER_ERROR;
+use netsplit_testbed::performance::Performance;
 use netsplit_testbed::random::{Key, Purpose, Stream};
 use netsplit_testbed::run::export::Exported;
 use netsplit_testbed::run::{Run, Session};
@@ -18,7 +19,7 @@ use netsplit_testbed::scenario::{Invocation, Scenario};
 use netsplit_testbed::world::director::Orders;
 use netsplit_testbed::world::{RunResult, current_step};
 use netsplit_workloads::Limits;
-use netsplit_workloads::calls::{self, Calls, Choice, Request, Response};
+use netsplit_workloads::calls::{self, Calls, Choice, Observers, Request, Response};
 use serde::{Deserialize, Serialize};
 
 use crate::claims::Reports;
@@ -35,6 +36,8 @@ pub(crate) struct TestRun {
     pub(crate) reports: Reports,
     pub(crate) changes_of_roles: u64,
     calls: (Calls, Stream),
+    /// If its performance is measured.
+    pub(crate) observers: Option<Observers>,
 }
 
 impl Session<Async<Planned>> for TestRun {
@@ -47,6 +50,12 @@ impl Session<Async<Planned>> for TestRun {
             let (name, key, value) = request.recorded(response)?;
             Some(Exported::named(name, key, serde_json::json!(value)))
         }))
+    }
+
+    fn measure(&mut self, performance: &mut Performance) {
+        self.observers
+            .iter()
+            .for_each(|it| performance.add_sample(it.results()));
     }
 
     fn complete(&mut self, _: &Scenario<Async<Planned>>, run: &mut Run) {
@@ -66,6 +75,7 @@ impl TestRun {
             orders,
             reports: Reports::default(),
             changes_of_roles: 0,
+            observers: None,
         }
     }
 
@@ -184,7 +194,7 @@ impl Service for Planned {
                 None => node.servers_of(&plan.classes[0].0),
             };
             return clients
-                .serve((number, &asked), plan.patience(), operations)
+                .serve((node.id(), &asked), plan.patience(), operations)
                 .await;
         }
         // The client of a test exists through a workload, which it need not do.

@@ -153,6 +153,7 @@ fn run(mode: &TestMode, trial: &Trial<'_>, (line, first_seed): (u32, u64), comma
     let test = trial.test_name().unwrap_or_default().to_owned();
     let host = netsplit_cli::TestHost {
         program: trial.tool_command(),
+        benchmark: mode.benchmark(),
         arguments: Box::new(move |command| arguments(&test, line, command)),
     };
     let subject = |seed| trial.subject(seed, first_seed);

@@ -83,3 +83,15 @@ fn sweep_keeps_its_failures_and_verifies_a_fix() {
         &["scenarios"],
     );
 }
+
+#[test]
+fn bench_measures_the_lag_of_a_service_from_outside() {
+    let bench = "bench --option cpu.message=1ms --option network.latency=20ms --slo p99=300ms --json figures.json";
+    let folder = TempDir::new().unwrap();
+    expect(&folder, (bench, false), true, &["lag is that of a sample"]);
+    let figures = fs::read_to_string(folder.path().join("figures.json")).unwrap();
+    let figures: serde_json::Value = serde_json::from_str(&figures).unwrap();
+    // Each update waits for the one before it, and takes two round trips: one for the connection, and one for the answer.
+    let rate = figures["ok_per_s"].as_f64().unwrap();
+    assert!((25.0..40.0).contains(&rate), "{figures}");
+}

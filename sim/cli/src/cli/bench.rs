@@ -14,12 +14,13 @@ use super::experiment::ExperimentArgs;
 use super::{Testbed, print, progress, threads};
 use netsplit_report::counted;
 use netsplit_search::bench::selection::Selection;
+use netsplit_search::bench::slo::Slo;
 use netsplit_search::bench::{Results, baseline};
 
 #[derive(Args)]
 pub(super) struct BenchArgs {
-    /// Only this mode. Or a scenario file, or a folder of them: finds the highest rate at which the backlog does not grow and clients
-    /// keep up, without the file's faults.
+    /// Only this mode. Or a scenario file, or a folder of them: finds the highest rate within --slo, the peak rate, and what a write
+    /// costs. Of the file's faults, the search keeps those that last the whole run.
     #[arg(value_name = "MODE_OR_FILE")]
     mode: Option<String>,
     /// Write the page, its chart and the results into this folder. They cover all modes, so not with MODE_OR_FILE.
@@ -33,6 +34,10 @@ pub(super) struct BenchArgs {
     /// scenario, and exact equality for modes.
     #[arg(long, value_name = "PERCENT", requires = "check", value_parser = tolerance)]
     pub(super) tolerance: Option<f64>,
+    /// For a scenario, the most that the 99th percentiles of latency and of replication lag may be. With lag=none only what clients see
+    /// counts. Default: p99=100ms,lag=2s, or the bound of the baseline.
+    #[arg(long, value_name = "p99=TIME,lag=TIME")]
+    pub(super) slo: Option<Slo>,
     /// For a scenario, search under each of these seeds, without the last: 0..5. Default: the first seed of the file.
     #[arg(long, value_parser = scenario_seeds, value_name = "A..B")]
     pub(super) seeds: Option<Range<u64>>,
@@ -56,20 +61,23 @@ fn tolerance(text: &str) -> Result<f64, &'static str> {
 impl Testbed<'_> {
     pub(super) fn bench(&self, args: &BenchArgs) -> Result<u8, Report> {
         if let Some(name) = args.mode.as_deref().filter(|name| self.is_scenario(name)) {
-            return self.bench_file(Path::new(name), args);
+            return self.bench_file(self.sources(&[name.into()])?, args);
+        }
+        if let Some(source) = super::in_test::benchmark() {
+            return self.bench_file(vec![source], args);
         }
         let one = args
             .mode
             .as_deref()
             .map(|name| self.mode(name))
             .transpose()?;
-        if !args.experiment.is_empty() || args.seeds.is_some() {
+        if !args.experiment.is_empty() || args.seeds.is_some() || args.slo.is_some() {
             miette::bail!(
                 help = format!(
                     "name one first: {} bench FILE --vary nodes=3,5",
                     self.program
                 ),
-                "--option, --vary, --seeds, --json, --csv and --html need a scenario file"
+                "--option, --vary, --seeds, --slo, --json, --csv and --html need a scenario file"
             );
         }
         let modes = self.chosen_modes(one, |mode| mode.refuses_bench().is_none());

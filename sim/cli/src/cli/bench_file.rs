@@ -3,10 +3,12 @@
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
+use std::time::Duration;
 
 use miette::Report;
 use netsplit_histories::InputLimit;
 use netsplit_testbed::run::Runnable;
+use netsplit_testbed::scenario::Source;
 
 use super::bench::BenchArgs;
 use super::exit_code::{INVALID, SUCCESS, UNKNOWN, VIOLATION};
@@ -14,25 +16,29 @@ use super::experiment::terminal_width;
 use super::interrupt;
 use super::{Testbed, files, print, progress, threads};
 use crate::experiment::gate::Baseline;
-use crate::experiment::{Experiment, Row, table};
+use crate::experiment::{Experiment, Row, label, table};
 use netsplit_report::diagnostic;
 use netsplit_report::output::lock;
-use netsplit_search::bench::sustainable::{self, IGNORED_KEYS, MOST_OPERATIONS, Sustainable};
+use netsplit_search::bench::slo::Slo;
+use netsplit_search::bench::sustainable::{self, IGNORED_KEYS, Probe, Query, Sustainable};
+use netsplit_search::settings::Cell;
 use netsplit_search::{Job, in_order_until};
 
 /// Default of `--tolerance`.
 const TOLERANCE: f64 = 0.05;
+/// From this time on, each probe is printed.
+const SILENCE: Duration = Duration::from_secs(1);
 
 impl Testbed<'_> {
-    pub(super) fn bench_file(&self, path: &Path, args: &BenchArgs) -> Result<u8, Report> {
+    pub(super) fn bench_file(&self, sources: Vec<Source>, args: &BenchArgs) -> Result<u8, Report> {
         let matrix = args.experiment.matrix()?;
         if let Some(setting) = matrix.first_within(&IGNORED_KEYS) {
             miette::bail!(
-                help = "the search sets rate and duration itself, and leaves out faults, steps, load and expect; `run` takes this key",
+                help = "the search sets the duration itself, and leaves out steps, load and expect; `run` takes this key",
                 "{setting} has no effect on `bench`"
             );
         }
-        let (cells, scenarios) = match self.read_matrix(&matrix, self.sources(&[path.into()])?) {
+        let (cells, scenarios) = match self.read_matrix(&matrix, sources) {
             Ok(read) => read,
             Err(errors) => {
                 errors.iter().for_each(|it| diagnostic::print(it.as_ref()));
@@ -43,7 +49,9 @@ impl Testbed<'_> {
         let baseline = baseline.transpose()?;
         args.experiment.prepare(std::iter::empty())?;
         let searches = Mutex::new(vec![Vec::new(); scenarios.len()]);
-        let work = || self.search(&scenarios, args, &searches);
+        let slo = bound(args, baseline.as_ref())?;
+        let rates = Vec::from_iter(cells.iter().map(|cell| baseline.as_ref()?.rate_of(cell)));
+        let work = || self.search((&cells, &scenarios), (args, slo, &rates), &searches);
         interrupt::abandonable(work, |ended| {
             let searches = lock(&searches);
             let is_whole = ended.transpose()?.is_some() && !interrupt::asked();
@@ -54,6 +62,7 @@ impl Testbed<'_> {
             let experiment = Experiment {
                 rows: rows.collect(),
                 fixed: matrix.fixed,
+                slo: Some(slo),
             };
             if !is_whole {
                 if !experiment.rows.is_empty() {
@@ -64,13 +73,14 @@ impl Testbed<'_> {
                 return Ok(UNKNOWN);
             }
             let tolerance = args.tolerance.unwrap_or(TOLERANCE);
-            let changes = baseline.map(|it| it.compare(&experiment, tolerance));
+            let changes =
+                (baseline.as_ref()).map(|it| (it.compare(&experiment, tolerance), it.remark(slo)));
             print(&match &changes {
-                Some(changes) => changes.markdown(),
+                Some((changes, remark)) => changes.markdown() + remark,
                 None => table::text(&experiment, terminal_width()),
             });
             args.experiment.write(&experiment)?;
-            Ok(match changes.is_none_or(|it| it.passes()) {
+            Ok(match changes.is_none_or(|it| it.0.passes()) {
                 true => SUCCESS,
                 false => VIOLATION,
             })
@@ -80,8 +90,8 @@ impl Testbed<'_> {
     /// Adds the result of each seed to those of its scenario.
     fn search(
         &self,
-        scenarios: &[Box<dyn Runnable>],
-        args: &BenchArgs,
+        (cells, scenarios): (&[Cell], &[Box<dyn Runnable>]),
+        (args, slo, baseline_rates): (&BenchArgs, Slo, &[Option<f64>]),
         searches: &Mutex<Vec<Vec<Sustainable>>>,
     ) -> Result<(), Report> {
         let seeds = |scenario: &dyn Runnable| {
@@ -95,10 +105,25 @@ impl Testbed<'_> {
         let (modes, bar) = (self.modes, progress(jobs.len() as u64));
         let find = |job: usize| {
             let (place, seed) = jobs[job];
-            let source = scenarios[place].source();
+            // A search that ends at once needs no progress.
+            let on_probe = |probe: &Probe| {
+                if bar.elapsed() >= SILENCE {
+                    bar.suspend(|| {
+                        eprintln!("{}: {}", label(&cells[place]), table::probe_line(probe))
+                    });
+                }
+            };
+            let query = Query {
+                seed,
+                slo,
+                is_full: true,
+                baseline_rate: baseline_rates[place],
+                on_probe: &on_probe,
+                ..Query::RATE
+            };
             (
                 place,
-                sustainable::find(modes, source, seed, MOST_OPERATIONS),
+                sustainable::find(modes, scenarios[place].source(), query),
             )
         };
         let mut error = None;
@@ -140,4 +165,15 @@ fn read_baseline(path: &Path, args: &BenchArgs) -> Result<Baseline, Report> {
         );
     }
     Ok(Baseline::read(&source)?)
+}
+
+/// The bound of a search. Rates within different bounds cannot be compared.
+fn bound(args: &BenchArgs, baseline: Option<&Baseline>) -> Result<Slo, Report> {
+    match (args.slo, baseline.and_then(Baseline::slo)) {
+        (Some(asked), Some(stored)) if asked != stored => Err(miette::miette!(
+            help = "leave out --slo, or write the baseline anew",
+            "the baseline has the bound {stored}, and --slo is {asked}"
+        )),
+        (asked, stored) => Ok(asked.or(stored).unwrap_or(Slo::DEFAULT)),
+    }
 }

@@ -24,7 +24,7 @@ pub(super) struct ExperimentArgs {
     #[command(flatten)]
     fixed: OptionArgs,
     /// Measure the scenario with each of these values of a key, which is named as for --option: `nodes=3,5,7`. Several make a matrix
-    /// of at most 1000 scenarios.
+    /// of at most 1000 scenarios. With `+` keys move together: `nodes+workload.clients=3+30,5+50`.
     #[arg(long, value_name = "KEY=A,B,C")]
     vary: Vec<String>,
     /// Write the figures as JSON, a line for each scenario or cell of the matrix. Without FILE, to standard output.

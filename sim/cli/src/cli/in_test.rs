@@ -9,6 +9,7 @@ use clap::Parser;
 use clap::error::ErrorKind;
 use netsplit_format::source::shell_word;
 use netsplit_testbed::modes::AnyMode;
+use netsplit_testbed::scenario::Source;
 
 use super::Cli;
 use super::exit_code::INVALID;
@@ -29,7 +30,9 @@ type Subject<'a> = &'a dyn Fn(Option<u64>) -> Result<(PathBuf, u64), String>;
 pub struct TestHost {
     /// What a user types, with `{}` in place of the command.
     pub program: String,
-    /// The same for this program.
+    /// The scenario that `bench` measures.
+    pub benchmark: Source,
+    /// The arguments with which this program runs a command.
     pub arguments: Arguments,
 }
 
@@ -73,6 +76,11 @@ pub fn run_in_test(
         words.splice(2..2, added);
     }
     super::run(&[mode], &[], words.into_iter().map(OsString::from))
+}
+
+/// The scenario that `bench` measures in a test, if it is given no file.
+pub(super) fn benchmark() -> Option<Source> {
+    Some(HOST.get()?.benchmark.clone())
 }
 
 /// What a user types in place of the name of the program, in a test.

@@ -318,6 +318,7 @@ impl Testbed<'_> {
             let rows = rows.map(|((cell, row), runs)| Row::checked(cell, row, runs.clone()));
             Experiment {
                 fixed: matrix.fixed.clone(),
+                slo: None,
                 rows: rows.collect(),
             }
         };

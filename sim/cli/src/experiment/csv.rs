@@ -81,6 +81,9 @@ fn fields(row: &Row) -> Vec<(String, String)> {
         );
         add(&format!("{heading}_most"), number(spread.map(|it| it.most)));
     }
+    if let Some(search) = row.search() {
+        fields.push(("peak_per_s".to_owned(), number(Some(search.peak))));
+    }
     fields
 }
 

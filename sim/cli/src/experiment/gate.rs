@@ -4,8 +4,11 @@ use netsplit_testbed::scenario::{ScenarioError, Source};
 use serde_json::Value;
 
 use super::{Experiment, Row, json, rounded};
+use netsplit_report::verdict;
 use netsplit_search::bench::baseline::{Better, Changes};
-use netsplit_search::figures::Figure;
+use netsplit_search::bench::slo::Slo;
+use netsplit_search::figures::{Figure, Spread};
+use netsplit_search::settings::{Cell, Setting};
 
 /// Figures that are compared. Maxima and the backlog are left out, since one write can decide them.
 const COMPARED: [(Figure, Better); 7] = [
@@ -16,6 +19,12 @@ const COMPARED: [(Figure, Better); 7] = [
     (Figure::LatencyP99, Better::Lower),
     (Figure::LagP50, Better::Lower),
     (Figure::LagP99, Better::Lower),
+];
+
+/// The same of the cost of a write, by key and heading.
+const AT_LIGHT_LOAD: [(&str, &str); 2] = [
+    ("latency_ms", "response ms"),
+    ("everywhere_ms", "everywhere ms"),
 ];
 
 /// Lines of `bench FILE --json`.
@@ -51,6 +60,9 @@ impl Case {
         if !is_case || !self.figure(Figure::Ok).is_number() {
             return Some("this line lacks `scenario`, `varied` or `ok_per_s`".into());
         }
+        if let Some(Err(why)) = self.0["slo"].as_str().map(str::parse::<Slo>) {
+            return Some(why);
+        }
         let is_wrong = |it: &Value| !it.is_null() && !it.as_f64().is_some_and(|it| it >= 0.0);
         let wrong = Figure::all().find(|it| is_wrong(self.figure(*it)))?;
         Some(format!("`{}` is not a number from 0 up", wrong.key()))
@@ -83,19 +95,37 @@ impl Baseline {
         }
     }
 
+    /// Its bound. Those of release 0.3.0 and before have none.
+    pub(crate) fn slo(&self) -> Option<Slo> {
+        self.0.first()?.0["slo"].as_str()?.parse().ok()
+    }
+
+    /// What a reader of a comparison must know.
+    pub(crate) fn remark(&self, slo: Slo) -> String {
+        match self.slo() {
+            Some(_) => String::new(),
+            None => format!(
+                "\nThe baseline has no bound, and the present rates are within {slo}. So only a time that has doubled counts: write the baseline anew.\n"
+            ),
+        }
+    }
+
+    /// The rate at which the figures of a cell were measured.
+    pub(crate) fn rate_of(&self, cell: &Cell) -> Option<f64> {
+        let all = Vec::from_iter(&self.0);
+        let case = all[place_of(&all, &verdict::title(&cell.file), &cell.varied)?];
+        (case.0["asked_per_s"]
+            .as_f64()
+            .or(case.figure(Figure::Offered).as_f64()))
+        .filter(|it| *it > 0.0)
+    }
+
     /// Changes from the baseline to an experiment. A case is its file and its varied keys, so `--option` shows as a change.
     pub(crate) fn compare(&self, experiment: &Experiment, tolerance: f64) -> Changes {
         let mut changes = Changes::new(tolerance);
         let mut unmatched: Vec<&Case> = self.0.iter().collect();
         for row in &experiment.rows {
-            let varied = json::settings(&row.varied);
-            // The same file has another title if it is named from another folder.
-            let names: [fn(&str) -> &str; 2] = [|title| title, file_name];
-            let place = names.iter().find_map(|name| {
-                let is_it = |case: &&Case| name(case.scenario()) == name(&row.scenario);
-                (unmatched.iter()).position(|case| is_it(case) && case.0["varied"] == varied)
-            });
-            match place {
+            match place_of(&unmatched, &row.scenario, &row.varied) {
                 Some(place) => compare(&mut changes, unmatched.remove(place), row),
                 None => changes.add_missing(&row.label(), "not in the baseline"),
             }
@@ -111,22 +141,55 @@ fn file_name(title: &str) -> &str {
     title.rsplit(['/', '\\']).next().unwrap_or(title)
 }
 
+/// The place of the case with this file and these values. The same file has another title if it is named from another folder.
+fn place_of(cases: &[&Case], title: &str, varied: &[Setting]) -> Option<usize> {
+    let varied = json::settings(varied);
+    let names: [fn(&str) -> &str; 2] = [|title| title, file_name];
+    (names.iter()).find_map(|name| {
+        cases
+            .iter()
+            .position(|case| name(case.scenario()) == name(title) && case.0["varied"] == varied)
+    })
+}
+
+/// Compares the rates within the bound, and all else at the rate of the baseline.
 fn compare(changes: &mut Changes, case: &Case, row: &Row) {
-    let both = |figure| {
-        [
-            case.figure(figure).as_f64(),
-            row.median(figure).map(rounded),
-        ]
-    };
-    let [was, now] = both(Figure::Ok);
-    // Queues are longer at a higher rate. To count that against a change would fail the ones that raise the rate.
-    let is_faster = now > was.map(|rate| rate * 1.01);
     for (figure, better) in COMPARED {
-        let is_time = better == Better::Lower && figure != Figure::Bytes;
-        let better = match is_time && is_faster {
-            true => Better::Neither,
-            false => better,
+        let runs = if better == Better::Higher || row.at_baseline.is_empty() {
+            &row.runs
+        } else {
+            &row.at_baseline
         };
-        changes.add(&row.label(), figure.heading(), both(figure), better);
+        let (was, now) = (
+            case.figure(figure).as_f64(),
+            Spread::of(runs, figure).map(|it| rounded(it.median)),
+        );
+        // Without a bound the search had another end and other clients, and near the end a small change of the rate moves the times far.
+        let is_comparable = case.0["slo"].is_string()
+            || better == Better::Lower && now > was.map(|it| it * 2.0 + 1.0);
+        changes.add(
+            &row.label(),
+            figure.heading(),
+            [was, now],
+            if is_comparable {
+                better
+            } else {
+                Better::Neither
+            },
+        );
+    }
+    // Near the limit, queues hide what a write itself takes.
+    let cost = row
+        .search()
+        .and_then(|it| it.cost)
+        .map(json::cost)
+        .unwrap_or_default();
+    for (key, heading) in AT_LIGHT_LOAD.iter().filter(|_| case.0["cost"].is_object()) {
+        changes.add(
+            &row.label(),
+            heading,
+            [&case.0["cost"], &cost].map(|it| it[key].as_f64()),
+            Better::Lower,
+        );
     }
 }

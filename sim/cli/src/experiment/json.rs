@@ -1,9 +1,10 @@
 //! An experiment as JSON: a line for each scenario or cell.
 
+use netsplit::Span;
 use serde_json::{Value, json};
 
 use super::{Experiment, Outcome, Row, rounded};
-use netsplit_search::bench::sustainable::Limit;
+use netsplit_search::bench::sustainable::{Cost, Limit, Probe};
 use netsplit_search::figures::{Figure, Spread};
 use netsplit_search::settings::Setting;
 
@@ -32,7 +33,12 @@ fn members(experiment: &Experiment, row: &Row) -> Members {
         Outcome::Searched(search) => members.extend([
             ("ended_by", json!(search.end.name())),
             ("clients", json!(search.clients)),
-            ("probes", json!(search.probes)),
+            ("probes", json!(search.curve.len() - 1)),
+            ("slo", json!(experiment.slo.map(|it| it.to_string()))),
+            ("asked_per_s", json!(search.asked)),
+            ("peak_per_s", json!(rounded(search.peak))),
+            ("cost", search.cost.map_or(Value::Null, cost)),
+            ("curve", search.curve.iter().map(point).collect()),
             ("limits", search.limits.iter().map(limit).collect()),
         ]),
     }
@@ -47,6 +53,31 @@ fn members(experiment: &Experiment, row: &Row) -> Members {
 /// Values by their keys from the top of the file. A key that is left out is `null`.
 pub(super) fn settings(all: &[Setting]) -> Value {
     all.iter().map(|it| (it.key(), json!(it.value))).collect()
+}
+
+pub(super) fn cost(cost: Cost) -> Value {
+    let millis = |time: Option<Span>| time.map(|it| rounded(it.as_millis_f64()));
+    json!({
+        "writes_per_s": rounded(cost.rate),
+        "messages": rounded(cost.messages),
+        "bytes": rounded(cost.bytes),
+        "flushes": rounded(cost.flushes),
+        "latency_ms": millis(cost.latency),
+        "everywhere_ms": millis(cost.everywhere),
+        "catch_up_ms": millis(cost.catch_up.flatten()),
+    })
+}
+
+fn point(probe: &Probe) -> Value {
+    let get = |figure| probe.figures.get(figure).map(rounded);
+    json!({
+        "asked_per_s": probe.rate,
+        "ok_per_s": get(Figure::Ok),
+        "latency_ms": { "p50": get(Figure::LatencyP50), "p99": get(Figure::LatencyP99) },
+        "lag_ms": { "p50": get(Figure::LagP50), "p99": get(Figure::LagP99) },
+        "busy": probe.limits.first().map(|it| rounded(it.busy)),
+        "ended_by": probe.overload.map(|it| it.name()),
+    })
 }
 
 fn limit(limit: &Limit) -> Value {

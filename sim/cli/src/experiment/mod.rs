@@ -8,8 +8,10 @@ pub(crate) mod page;
 pub(crate) mod table;
 
 use netsplit_testbed::run::{Runnable, Summary, Verdict};
+use netsplit_testbed::scenario::Source;
 
 use netsplit_report::{tested, verdict};
+use netsplit_search::bench::slo::Slo;
 use netsplit_search::bench::sustainable::Sustainable;
 use netsplit_search::figures::{Figure, Figures, Spread};
 use netsplit_search::settings::{Cell, Setting};
@@ -19,16 +21,21 @@ pub(crate) struct Experiment {
     /// Settings of all rows.
     pub(crate) fixed: Vec<Setting>,
     pub(crate) rows: Vec<Row>,
+    /// The bound of its searches.
+    pub(crate) slo: Option<Slo>,
 }
 
 /// Results of one scenario or cell.
 pub(crate) struct Row {
     /// Title of the file.
     scenario: String,
+    /// The file as it is.
+    file: Source,
     mode: &'static str,
     varied: Vec<Setting>,
-    /// Figures of each seed.
+    /// Figures of each seed, and the same at the rate of a baseline.
     runs: Vec<Figures>,
+    at_baseline: Vec<Figures>,
     outcome: Outcome,
     /// What a reader must know to interpret the figures.
     notes: Vec<String>,
@@ -57,15 +64,17 @@ impl Row {
         let lacks = |figure| Spread::of(&runs, figure).is_none();
         let mode = scenario.mode();
         let note = match (lacks(Figure::Ok), lacks(Figure::Replicated)) {
-            (true, _) => Some("does not implement `Runnable::run_and_measure_performance`"),
+            (true, _) => Some("has no performance that could be measured"),
             (false, true) => Some("does not measure replication"),
             (false, false) => None,
         };
         Row {
             scenario: verdict::title(&cell.file),
+            file: cell.file.clone(),
             mode,
             varied: cell.varied.clone(),
             runs,
+            at_baseline: Vec::new(),
             outcome,
             notes: Vec::from_iter(note.map(|note| format!("{mode} {note}"))),
             tested: None,
@@ -107,6 +116,7 @@ impl Row {
         let runs = seeds.iter().map(|it| it.figures).collect();
         let outcome = Outcome::Searched(Box::new(median.clone()));
         let mut row = Row::new(cell, scenario, runs, outcome);
+        row.at_baseline = seeds.iter().filter_map(|it| it.at_baseline).collect();
         let warnings = scenario.warnings().iter();
         let warnings = warnings.filter(|it| it.is_misconfiguration());
         row.notes.extend(warnings.map(|it| it.in_one_line()));
@@ -131,9 +141,17 @@ impl Row {
 
     /// File and varied keys, in one line.
     fn label(&self) -> String {
-        let varied = self.varied.iter().map(|it| format!(" {}", it.argument()));
-        self.scenario.clone() + &varied.collect::<String>()
+        label(&Cell {
+            file: self.file.clone(),
+            varied: self.varied.clone(),
+        })
     }
+}
+
+/// File and varied keys, in one line.
+pub(crate) fn label(cell: &Cell) -> String {
+    verdict::title(&cell.file)
+        + &String::from_iter(cell.varied.iter().map(|it| format!(" {}", it.argument())))
 }
 
 impl Experiment {

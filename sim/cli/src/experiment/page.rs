@@ -8,6 +8,7 @@ use toml::Value;
 use super::{Experiment, Row, table};
 use netsplit_report::chart::{self, Axis, Chart, Line};
 use netsplit_report::ci::escaped;
+use netsplit_report::verdict;
 use netsplit_search::figures::Figure;
 use netsplit_search::settings::Setting;
 
@@ -51,10 +52,33 @@ pub(crate) fn html(experiment: &Experiment) -> String {
         "<!DOCTYPE html>\n<html lang=\"en\">\n<meta charset=\"utf-8\">\n\
          <meta name=\"generator\" content=\"netsplit\">\n\
          <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
-         <title>{title}</title>\n<style>{STYLE}</style>\n<h1>{title}</h1>\n<div><table>\n"
+         <title>{title}</title>\n<style>{STYLE}</style>\n<h1>{title}</h1>\n"
     );
-    let columns = table::columns(experiment);
-    for line in 0..=experiment.rows.len() {
+    page += &table_of(&table::columns(experiment));
+    if let costs @ [_, ..] = &table::cost_columns(experiment)[..] {
+        page += &format!(
+            "<p>For each write, at a light load:</p>\n{}",
+            table_of(costs)
+        );
+    }
+    page += "<ul>\n";
+    let fixed = experiment.fixed.iter();
+    let fixed = fixed.map(|it| format!("with {}", it.argument()));
+    let always = ["all times are virtual; p50 and p99 without another word are latencies".into()];
+    for note in fixed.chain(table::notes(experiment)).chain(always) {
+        let _ = writeln!(page, "<li>{}</li>", escaped(&note));
+    }
+    page + "</ul>\n"
+        + &tested(experiment)
+        + &plots(experiment)
+        + &curves(experiment)
+        + &provenance(experiment)
+        + "</html>\n"
+}
+
+fn table_of(columns: &[table::Column]) -> String {
+    let mut html = String::from("<div><table>\n");
+    for line in 0..columns.first().map_or(0, |it| it.cells.len()) {
         let tag = if line == 0 { "th" } else { "td" };
         let cells = columns.iter().map(|column| {
             let class = if column.is_number {
@@ -64,16 +88,79 @@ pub(crate) fn html(experiment: &Experiment) -> String {
             };
             format!("<{tag}{class}>{}</{tag}>", escaped(&column.cells[line]))
         });
-        let _ = writeln!(page, "<tr>{}</tr>", cells.collect::<String>());
+        let _ = writeln!(html, "<tr>{}</tr>", cells.collect::<String>());
     }
-    page += "</table></div>\n<ul>\n";
-    let fixed = experiment.fixed.iter();
-    let fixed = fixed.map(|it| format!("with {}", it.argument()));
-    let always = ["all times are virtual; p50 and p99 without another word are latencies".into()];
-    for note in fixed.chain(table::notes(experiment)).chain(always) {
-        let _ = writeln!(page, "<li>{}</li>", escaped(&note));
+    html + "</table></div>\n"
+}
+
+/// Latency and lag by the offered rate, with a line for each row and one for the bound.
+fn curves(experiment: &Experiment) -> String {
+    let Some(slo) = experiment.slo else {
+        return String::new();
+    };
+    let mut html = String::new();
+    for rows in experiment.rows.chunks(MOST_LINES) {
+        let probes = |row| Row::search(row).into_iter().flat_map(|it| &it.curve);
+        let rates = Vec::from_iter(rows.iter().flat_map(probes).map(|it| it.rate));
+        let ends = [
+            rates.iter().copied().fold(f64::MAX, f64::min),
+            rates.iter().copied().fold(0.0, f64::max),
+        ];
+        let chart = |(title, figure, bound): (&str, Figure, Option<Span>)| {
+            let line = |row| {
+                Line::new(Row::label(row))
+                    .points(probes(row).filter_map(|it| Some((it.rate, it.figures.get(figure)?))))
+            };
+            let chart = Chart::new(
+                title,
+                Axis::logarithmic("offered operations/s"),
+                Axis::logarithmic("ms"),
+            )
+            .lines(rows.iter().map(line));
+            let bound = bound.map(|it| {
+                Line::new("the bound").points(ends.map(|rate| (rate, it.as_millis_f64())))
+            });
+            (!chart.is_empty()).then(|| chart.lines(bound))
+        };
+        let charts = [
+            (
+                "Latency by offered rate, 99th percentile",
+                Figure::LatencyP99,
+                Some(slo.p99),
+            ),
+            (
+                "Lag by offered rate, 99th percentile",
+                Figure::LagP99,
+                slo.lag,
+            ),
+        ];
+        html.extend(
+            chart::panels(&Vec::from_iter(charts.into_iter().filter_map(chart)))
+                .map(|svg| format!("<p>{svg}</p>\n")),
+        );
     }
-    page + "</ul>\n" + &tested(experiment) + &plots(experiment) + "</html>\n"
+    html
+}
+
+/// The command, the build and the files, so that a reader can measure again.
+fn provenance(experiment: &Experiment) -> String {
+    let mut html = format!(
+        "<h2>Made by</h2>\n<pre>{}</pre>\n",
+        escaped(&crate::cli::command_line())
+    );
+    let mut shown = Vec::new();
+    for file in experiment.rows.iter().map(|row| &row.file) {
+        if !shown.contains(&&file.path) {
+            shown.push(&file.path);
+            let [path, build, text] =
+                [&file.path, &verdict::identity(file), &file.text].map(|it| escaped(it));
+            let _ = writeln!(
+                html,
+                "<details><summary>{path}; {build}</summary><pre>{text}</pre></details>"
+            );
+        }
+    }
+    html
 }
 
 /// For each row what it has not tested, and all its counts behind a click.
@@ -130,7 +217,13 @@ fn plots(experiment: &Experiment) -> String {
     let (axis, places) = axis(rows, key, &names);
     let line_of = |row: &Row| {
         let file = (key.is_some() && experiment.names_files()).then(|| row.scenario.clone());
-        let others = (0..).zip(&row.varied).filter(|it| Some(it.0) != key);
+        // A key that moves together with that of the axis makes no line.
+        let is_free = |other: usize| {
+            rows.iter().any(|it| {
+                value(it, key) == value(row, key) && it.varied[other].text != row.varied[other].text
+            })
+        };
+        let others = (0..).zip(&row.varied).filter(|it| is_free(it.0));
         let others = others.map(|it| it.1.argument().replacen("options.", "", 1));
         Vec::from_iter(file.into_iter().chain(others)).join(", ")
     };

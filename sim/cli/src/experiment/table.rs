@@ -6,6 +6,7 @@ use netsplit::plural::counted;
 
 use super::{Experiment, Outcome, Row};
 use netsplit_search::bench::baseline::number;
+use netsplit_search::bench::sustainable::{ERROR, Probe};
 use netsplit_search::figures::{Figure, Figures, Spread};
 
 /// Figures of the table. With `true`, the spread is shown too.
@@ -48,6 +49,41 @@ impl Column {
 
 /// All columns that have a value in some row.
 pub(super) fn columns(experiment: &Experiment) -> Vec<Column> {
+    columns_with(experiment, rates)
+}
+
+/// The same for the table of what a write costs; none if no row has that.
+pub(super) fn cost_columns(experiment: &Experiment) -> Vec<Column> {
+    let cost = |row: &Row| row.search()?.cost;
+    if experiment.rows.iter().all(|row| cost(row).is_none()) {
+        return Vec::new();
+    }
+    columns_with(experiment, |add| {
+        add("at writes/s", true, &|row| Some(number(cost(row)?.rate)));
+        add("messages", true, &|row| Some(number(cost(row)?.messages)));
+        add("bytes", true, &|row| Some(number(cost(row)?.bytes)));
+        add("flushes", true, &|row| Some(number(cost(row)?.flushes)));
+        add("response ms", true, &|row| {
+            Some(number(cost(row)?.latency?.as_millis_f64()))
+        });
+        add("everywhere ms", true, &|row| {
+            Some(number(cost(row)?.everywhere?.as_millis_f64()))
+        });
+        add("catch-up ms", true, &|row| {
+            Some(
+                cost(row)?
+                    .catch_up?
+                    .map_or("not within the run".into(), |it| number(it.as_millis_f64())),
+            )
+        });
+    })
+}
+
+/// Adds a column: its heading, whether it has numbers, and the cell of a row.
+type Add<'a> = &'a mut dyn FnMut(&str, bool, &dyn Fn(&Row) -> Option<String>);
+
+/// The columns that name the rows, and further ones.
+fn columns_with(experiment: &Experiment, further: impl FnOnce(Add<'_>)) -> Vec<Column> {
     let mut columns = Vec::new();
     let mut add = |heading: &str, is_number, cell: &dyn Fn(&Row) -> Option<String>| {
         if experiment.rows.iter().any(|row| cell(row).is_some()) {
@@ -65,6 +101,11 @@ pub(super) fn columns(experiment: &Experiment) -> Vec<Column> {
         let heading = key.name.strip_prefix("options.").unwrap_or(&key.name);
         add(heading, false, &|row| Some(row.varied[place].text.clone()));
     }
+    further(&mut add);
+    columns
+}
+
+fn rates(add: Add<'_>) {
     add("result", false, &|row| match row.outcome {
         Outcome::Checked(_, word) => Some(word.into()),
         Outcome::Searched(_) => None,
@@ -85,6 +126,7 @@ pub(super) fn columns(experiment: &Experiment) -> Vec<Column> {
             ))
         });
     }
+    add("peak/s", true, &|row| Some(number(row.search()?.peak)));
     add("ended by", false, &|row| {
         Some(row.search()?.end.name().into())
     });
@@ -95,7 +137,6 @@ pub(super) fn columns(experiment: &Experiment) -> Vec<Column> {
     add("full at ok/s", true, &|row| {
         Some(number(row.search()?.limits.first()?.ok_per_s))
     });
-    columns
 }
 
 /// Spread behind a median; nothing if the seeds agree. Outages differ too much for a percentage.
@@ -122,16 +163,13 @@ pub(crate) fn text(experiment: &Experiment, terminal: Option<usize>) -> String {
             hidden.push(heading);
         }
     }
-    let widths: Vec<usize> = columns.iter().map(Column::width).collect();
-    let mut text = String::new();
-    for line in 0..=experiment.rows.len() {
-        let cells = columns.iter().zip(&widths).map(|(column, &width)| {
-            match (&column.cells[line], column.is_number) {
-                (cell, true) => format!("{cell:>width$}"),
-                (cell, false) => format!("{cell:width$}"),
-            }
-        });
-        let _ = writeln!(text, " {}", Vec::from_iter(cells).join("  ").trim_end());
+    let (mut text, costs) = (aligned(&columns), cost_columns(experiment));
+    if !costs.is_empty() {
+        let _ = write!(
+            text,
+            "\nfor each write, at a light load:\n{}",
+            aligned(&costs)
+        );
     }
     let mut notes = notes(experiment);
     if !hidden.is_empty() {
@@ -146,10 +184,48 @@ pub(crate) fn text(experiment: &Experiment, terminal: Option<usize>) -> String {
     text
 }
 
+fn aligned(columns: &[Column]) -> String {
+    let (widths, mut text) = (
+        Vec::from_iter(columns.iter().map(Column::width)),
+        String::new(),
+    );
+    for line in 0..columns.first().map_or(0, |it| it.cells.len()) {
+        let cells = columns.iter().zip(&widths).map(|(column, &width)| {
+            match (&column.cells[line], column.is_number) {
+                (cell, true) => format!("{cell:>width$}"),
+                (cell, false) => format!("{cell:width$}"),
+            }
+        });
+        let _ = writeln!(text, " {}", Vec::from_iter(cells).join("  ").trim_end());
+    }
+    text
+}
+
+/// A probe of a search, as progress.
+pub(crate) fn probe_line(probe: &Probe) -> String {
+    let part = |figure: Figure| {
+        Some(format!(
+            ", {} {}",
+            figure.heading(),
+            number(probe.figures.get(figure)?)
+        ))
+    };
+    let figures = String::from_iter(
+        [Figure::Ok, Figure::LatencyP99, Figure::LagP99]
+            .into_iter()
+            .filter_map(part),
+    );
+    let verdict = probe.overload.map_or("within the bound".to_owned(), |it| {
+        format!("too much ({})", it.name())
+    });
+    format!("{}/s asked{figures}: {verdict}", number(probe.rate))
+}
+
 /// Lines below the table. Each note is there once, with its rows unless it holds for all.
 pub(super) fn notes(experiment: &Experiment) -> Vec<String> {
     let rows = &experiment.rows;
     let mut lines = Vec::new();
+    lines.extend(experiment.slo.map(|it| format!("ok/s is the highest rate within {it}, exact to {:.0} %; peak/s is the most at any latency", ERROR * 100.0)));
     let seeds = || rows.iter().map(|row| row.runs.len());
     if let (Some(least), Some(most @ 2..)) = (seeds().min(), seeds().max()) {
         let seeds = counted(most, "seed");

@@ -4,6 +4,7 @@
 //! It never repeats a request, since it cannot know whether that is safe. The first client also runs the commands of the setup.
 
 mod commands;
+mod observing;
 
 use std::fmt;
 use std::hash::{Hash, Hasher};
@@ -19,7 +20,7 @@ use netsplit_testbed::scenario::Invocation;
 use netsplit_testbed::world::director::Order;
 
 use self::commands::Running;
-use netsplit_workloads::calls::{self, Request, Response};
+use netsplit_workloads::calls::{self, Look, Request, Response};
 
 use super::hosted::{Hosted, clock};
 use super::links::{Links, Owner};
@@ -72,6 +73,8 @@ pub(crate) struct Client {
     /// An operation that waits for the start of the servers.
     held: Option<(OpId, Request)>,
     open: Option<(OpId, Call)>,
+    /// Its open read, if it is an observer.
+    look: Option<Look>,
     /// Whether it waits for [`BACKOFF`].
     is_backing_off: bool,
     client: Box<dyn clients::Client>,
@@ -142,6 +145,9 @@ impl Client {
                 return self.start_command(run, command, Some((op, request.clone())), now, out);
             }
             Request::Call(call, server) => (call, server),
+        };
+        let Some((call, server)) = self.observed(run, (op, call, server), out) else {
+            return;
         };
         if server.is_none()
             && (self.draws.next_draw().below(OPERATIONS_AWAY) == 0 || self.stays(run))
@@ -261,12 +267,15 @@ impl Client {
             if let Some(examples) = run.evidence.examples.as_mut().filter(|_| is_example) {
                 examples.add(call, &outcome, format!("to `{}` {text}", self.sent));
             }
+            out.disarm(Timer::Timeout);
+            if self.tell_observers(run, (*op, call), &outcome, out) {
+                return;
+            }
             match &mut outcome {
                 Outcome::Ok(response) => self.succeed(run, call, response, effects.found_bytes),
                 _ if self.system.client.is_driver => {}
                 _ => self.back_off(run, &asked(), &text, out),
             }
-            out.disarm(Timer::Timeout);
             out.respond(*op, outcome);
         }
         if run.evidence.ends_trial() {
@@ -449,6 +458,7 @@ impl Process for Client {
             named_server: None,
             held: None,
             open: None,
+            look: None,
             is_backing_off: false,
             client: (system.client.start)(start),
             sent: String::new(),

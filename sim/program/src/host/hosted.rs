@@ -86,10 +86,28 @@ impl Hosted {
         let pushed = &*out.undelivered();
         self.guest
             .acknowledge(|id| links.undelivered((self.owner, id), pushed));
-        match self.guest.step(clock(now)).deadline_ns {
-            Some(at) => out.arm(timer, Time::from_nanos(at).since(now.mono).max(LEAST_SLEEP)),
+        let costs = if self.node.is_client() {
+            Default::default()
+        } else {
+            run.call_cpu
+        };
+        self.guest
+            .set_costs(costs.message.as_nanos(), costs.kib.as_nanos());
+        let was_busy = Time::from_nanos(self.guest.busy_until_ns()).max(now.mono);
+        let deadline = self
+            .guest
+            .step(clock(now))
+            .deadline_ns
+            .map(Time::from_nanos);
+        let busy_until = Time::from_nanos(self.guest.busy_until_ns());
+        match deadline {
+            Some(at) if at == busy_until && costs.message > Span::ZERO => {
+                out.arm(timer, at.since(now.mono))
+            }
+            Some(at) => out.arm(timer, at.since(now.mono).max(LEAST_SLEEP)),
             None => out.disarm(timer),
         }
+        run.add_work(self.node, busy_until.max(was_busy).since(was_busy));
         let (stdout, stderr) = (self.guest.take_stdout(), self.guest.take_stderr());
         (self.node, now.mono, &stdout, &stderr).hash(&mut run.digest);
         if !self.guest.is_repeatable() {

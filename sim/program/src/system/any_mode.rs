@@ -20,7 +20,8 @@ impl AnyMode for Systems {
     fn info(&self) -> ModeInfo {
         let mut info = ModeInfo::of::<System>();
         info.is_supervised = true;
-        info.refuses_bench = Some("the steps of a real server take no simulated time");
+        info.refuses_bench = Some("name the scenario file that describes the servers");
+        info.has_observers = true;
         (info.amend_schema, info.amend_description) = (schema::amend, amend_description);
         info
     }

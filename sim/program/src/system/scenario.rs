@@ -9,6 +9,7 @@ use std::sync::Arc;
 use netsplit::{OpKind, Span};
 use netsplit_checkers::claims::name_disagreement;
 use netsplit_testbed::Source;
+use netsplit_testbed::performance::Performance;
 use netsplit_testbed::run::{Measures, Run, RunOptions, Runnable, Session};
 use netsplit_testbed::scenario::{Name, Scenario, ScenarioError, Setup};
 use netsplit_testbed::world::{RECOVERS, RunResult};
@@ -130,7 +131,7 @@ impl SystemScenario {
     pub(super) fn runnable(self) -> Box<dyn Runnable> {
         let SystemScenario { scenario, system } = self;
         scenario.with_sessions(move |scenario, seed, options| {
-            shared::Run::new(seed, system.clone(), scenario, options.orders())
+            shared::Run::new(seed, system.clone(), scenario, options)
         })
     }
 
@@ -149,7 +150,7 @@ impl SystemScenario {
             true => RunOptions::default(),
             false => RunOptions::default().measuring(Measures::Traffic { from: Span::ZERO }),
         };
-        let mut shared = shared::Run::new(0, self.system.clone(), &self.scenario, options.orders());
+        let mut shared = shared::Run::new(0, self.system.clone(), &self.scenario, &mut options);
         shared.evidence.examples = Some(Examples::wanting(trial::writes(&self.system)));
         let shared = Rc::new(RefCell::new(shared));
         let run = self.scenario.run_in(&shared, 0, options);
@@ -182,6 +183,15 @@ impl Session<System> for shared::Run {
         result: &RunResult<System>,
     ) -> Option<String> {
         Some(scenario.export(&result.history, workload::exported))
+    }
+
+    fn measure(&mut self, performance: &mut Performance) {
+        self.observers
+            .iter()
+            .for_each(|it| performance.add_sample(it.results()));
+        if let Some((server, busy)) = self.work.iter().max_by_key(|it| it.1) {
+            performance.add_processor(server.to_string(), *busy);
+        }
     }
 
     fn complete(&mut self, scenario: &Scenario<System>, run: &mut Run) {

@@ -6,14 +6,16 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 use std::rc::Rc;
 use std::sync::Arc;
 
-use netsplit::{InvariantViolation, NodeId, StreamId};
+use netsplit::{InvariantViolation, NodeId, Span, StreamId, Time};
 use netsplit_checkers::claims::Claims;
 use netsplit_supervisor::Hosts;
 use netsplit_testbed::random::Stream;
-use netsplit_testbed::scenario::Setup;
+use netsplit_testbed::run::{Measures, RunOptions};
+use netsplit_testbed::scenario::{CpuSetup, Setup};
+use netsplit_testbed::world::current_step;
 use netsplit_testbed::world::director::Orders;
 use netsplit_workloads::Limits;
-use netsplit_workloads::calls::{Calls, Choice};
+use netsplit_workloads::calls::{Calls, Choice, Observers};
 use rustc_hash::FxHasher;
 use tracing::{Level, enabled};
 
@@ -25,6 +27,11 @@ use crate::host::storage::Storage;
 use crate::supervised::Reports;
 
 pub(crate) type Shared = Rc<RefCell<Run>>;
+
+/// The time of the running step, without the errors of a node's clock.
+pub(crate) fn world_time() -> Time {
+    current_step::get().map_or(Time::ZERO, |it| it.0)
+}
 
 /// The addresses of a stream, and whether nobody listened at the second.
 #[derive(Clone, Copy)]
@@ -83,10 +90,25 @@ pub(crate) struct Run {
     /// Where a thread was first interrupted in real time.
     pub(crate) interruption: Option<String>,
     shows_payloads: bool,
+    pub(crate) call_cpu: CpuSetup,
+    /// If its performance is measured: the observers, the beginning of the window, and the processor time of each server since then.
+    pub(crate) observers: Option<Observers>,
+    measured_from: Time,
+    pub(super) work: BTreeMap<NodeId, Span>,
 }
 
 impl Run {
-    pub(super) fn new(seed: u64, system: Arc<Description>, setup: &Setup, orders: Orders) -> Run {
+    pub(super) fn new(
+        seed: u64,
+        system: Arc<Description>,
+        setup: &Setup,
+        options: &mut RunOptions<'_>,
+    ) -> Run {
+        let measured_from = match options.measures {
+            Measures::Load { from } => Time::ZERO + from,
+            _ => Time::NEVER,
+        };
+        let counts = (setup.workload.clients, setup.servers.len());
         let limits = Limits {
             clients: setup.workload.clients as usize,
             nodes: system.asked.len(),
@@ -120,7 +142,12 @@ impl Run {
             moves: Vec::new(),
             setup_done: 0,
             is_setup_overdue: false,
-            orders,
+            orders: options.orders(),
+            call_cpu: setup.call_cpu,
+            observers: (measured_from < Time::NEVER)
+                .then(|| Observers::new(&system.options, system.asked.clone(), counts)),
+            measured_from,
+            work: BTreeMap::new(),
             evidence: Evidence::new(system.options.names_workload()),
             claims: Claims::default(),
             has_commanded: false,
@@ -135,6 +162,14 @@ impl Run {
             interruption: None,
             shows_payloads: enabled!(target: "payload", Level::TRACE),
             system,
+        }
+    }
+
+    /// Counts the processor time of a step, if it is measured.
+    pub(crate) fn add_work(&mut self, node: NodeId, time: Span) {
+        if time > Span::ZERO && world_time() >= self.measured_from {
+            let sum = self.work.entry(node).or_default();
+            *sum = *sum + time;
         }
     }
 

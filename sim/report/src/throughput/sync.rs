@@ -40,29 +40,11 @@ fn wording(question: Question) -> Wording {
             "servers",
             "Servers that only coordinate are not counted.",
         ),
-        Question::Value => (
-            "value_size",
-            "size of values",
-            "size of a value (bytes)",
-            "Each write carries one value.",
-        ),
         Question::Interval => (
             "interval",
             "interval",
             "interval (ms)",
             "For modes whose replicas synchronise periodically.",
-        ),
-        Question::Buffers => (
-            "buffers",
-            "buffers",
-            "buffers for each peer",
-            "For modes that send through a fixed number of buffers.",
-        ),
-        Question::Batch => (
-            "batch",
-            "batch size",
-            "batch size (writes in a message)",
-            "For modes with an option that sets it.",
         ),
         Question::Bandwidth => (
             "bandwidth",
@@ -81,12 +63,6 @@ fn wording(question: Question) -> Wording {
             "message loss",
             "messages lost (%)",
             "Messages are lost on all links, also on those of clients.",
-        ),
-        Question::Processor => (
-            "processor",
-            "processor",
-            "processor time for a message (us)",
-            "The time for each KiB changes in proportion.",
         ),
     };
     Wording {
@@ -122,13 +98,10 @@ impl<'a> SyncReport<'a> {
     pub(super) fn headline(&self) -> String {
         let row = |subject: &Subject<'_>| {
             let figures = self.figures(subject, BASE)?;
-            let fastest = Question::Processor.points(subject).pop();
-            let on_fastest = fastest.and_then(|it| self.figures(subject, &it.setting.name));
             let bytes = figures.get(BYTES).map(|bytes| two_digits(*bytes));
             Some(vec![
                 label(subject),
                 rate(Some(figures)),
-                rate(on_fastest),
                 limit(figures).to_owned(),
                 time(figures, "lag p50"),
                 time(figures, "lag p99"),
@@ -137,8 +110,7 @@ impl<'a> SyncReport<'a> {
         };
         let head = [
             "mode",
-            "writes/s, small servers",
-            "writes/s, large servers",
+            "writes/s",
             "limit",
             "lag p50",
             "lag p99",

@@ -7,6 +7,7 @@
 pub mod baseline;
 pub mod matrix;
 pub mod selection;
+pub mod slo;
 pub mod sustainable;
 pub mod sync;
 

@@ -1,31 +1,30 @@
-//! The sustainable rate of a scenario: the highest offered rate at which the backlog does not grow and clients get what they ask for.
+//! The sustainable rate of a scenario: the highest at which latency and lag are within a bound, and nothing piles up.
 //!
 //! A pilot run at a light load shows when the cluster is ready, and how long latency and lag are without queues. These set the length
 //! of the probes that follow. The rate rises until a probe is overloaded. What that probe has delivered is close to the capacity, so it
-//! is the next guess. From there the search takes growing steps, and bisects once they overshoot.
+//! is the next guess. From there the search takes growing steps, and bisects once they overshoot. At last it goes beyond the bound, for the peak.
 
+mod cost;
 mod probe;
+mod rates;
 
-use netsplit::plural::counted;
 use netsplit_testbed::modes::AnyMode;
-use netsplit_testbed::scenario::document::Document;
 use netsplit_testbed::scenario::{ScenarioError, Source};
 
-use self::probe::{Probe, Prober};
+pub use self::cost::Cost;
+pub use self::probe::Probe;
+use self::probe::Prober;
+use super::slo::Slo;
 use crate::figures::{Figure, Figures};
 
 /// Usual limit of the operations in one probe. Each takes some hundred bytes until the probe ends.
 pub const MOST_OPERATIONS: u64 = 1_000_000;
 
 /// Keys of a scenario that the search sets itself or leaves out, as paths.
-pub const IGNORED_KEYS: [&[&str]; 6] = [
-    &["workload", "rate"],
-    &["duration"],
-    &["fault"],
-    &["step"],
-    &["load"],
-    &["expect"],
-];
+pub const IGNORED_KEYS: [&[&str]; 4] = [&["duration"], &["step"], &["load"], &["expect"]];
+
+/// The share by which a rate can be wrong: the resolution of the search, and the noise of its probes.
+pub const ERROR: f64 = 0.1;
 
 /// Largest number of probes after the pilot.
 const MOST_PROBES: usize = 20;
@@ -43,7 +42,9 @@ const MANY_REPLACED: f64 = 0.1;
 pub enum End {
     /// Writes pile up before they reach every replica.
     Backlog,
-    /// Requests queue.
+    /// They take longer than the bound to reach it.
+    Lag,
+    /// Requests take longer than the bound, or queue.
     Latency,
     /// Operations fail or time out.
     Failures,
@@ -60,6 +61,7 @@ impl End {
     pub fn name(self) -> &'static str {
         match self {
             End::Backlog => "backlog",
+            End::Lag => "lag",
             End::Latency => "latency",
             End::Failures => "failures",
             End::Breakdown => "breakdown",
@@ -72,7 +74,12 @@ impl End {
     pub fn explanation(self) -> &'static str {
         match self {
             End::Backlog => "at a higher rate, writes pile up before they reach every replica",
-            End::Latency => "at a higher rate, requests queue and clients fall behind",
+            End::Lag => {
+                "at a higher rate, writes take longer than the bound to reach every replica"
+            }
+            End::Latency => {
+                "at a higher rate, requests take longer than the bound, or clients fall behind"
+            }
             End::Failures => "at a higher rate, operations fail or time out",
             End::Breakdown => {
                 "at a higher rate, a panic, a livelock or a storm of messages ends the run"
@@ -108,7 +115,7 @@ pub struct Limit {
 /// Result of a search.
 #[derive(Clone, Debug)]
 pub struct Sustainable {
-    /// Figures at the sustainable rate. If even the lightest load is too much, the rates are zero and the rest is missing.
+    /// Figures at the sustainable rate. If there is none, the rates are zero and the rest is that of the lightest load.
     pub figures: Figures,
     /// What keeps the rate from being higher.
     pub end: End,
@@ -116,74 +123,135 @@ pub struct Sustainable {
     pub limits: Vec<Limit>,
     /// Clients at the sustainable rate.
     pub clients: u64,
-    /// Number of probes after the pilot.
-    pub probes: usize,
+    /// The rate that they were asked for; none if no rate is within the bound.
+    pub asked: Option<f64>,
+    /// The highest rate that any probe has delivered, whatever its latency and lag.
+    pub peak: f64,
+    /// All probes with the pilot, by their rates.
+    pub curve: Vec<Probe>,
+    /// What a write costs at the rate of the file, if that is asked for.
+    pub cost: Option<Cost>,
+    /// The figures at the rate of a baseline, if there is one.
+    pub at_baseline: Option<Figures>,
     /// What a reader must know to interpret the figures.
     pub notes: Vec<String>,
 }
 
-/// Finds the sustainable rate of a scenario under one seed, with at most `most_operations` in a probe.
+/// What a search is asked for.
+#[derive(Clone, Copy)]
+pub struct Query<'a> {
+    /// The seed of all probes.
+    pub seed: u64,
+    /// The bound.
+    pub slo: Slo,
+    /// The most operations in a probe.
+    pub most_operations: u64,
+    /// Whether the peak and the cost of a write are wanted too.
+    pub is_full: bool,
+    /// A further rate to measure.
+    pub baseline_rate: Option<f64>,
+    /// Sees each probe.
+    pub on_probe: &'a (dyn Fn(&Probe) + Sync),
+}
+
+impl Query<'_> {
+    /// The rate alone, within the default bound.
+    pub const RATE: Query<'static> = Query {
+        seed: 0,
+        slo: Slo::DEFAULT,
+        most_operations: MOST_OPERATIONS,
+        is_full: false,
+        baseline_rate: None,
+        on_probe: &|_| {},
+    };
+}
+
+/// Finds the sustainable rate of a scenario.
 pub fn find(
     modes: &[&dyn AnyMode],
     source: &Source,
-    seed: u64,
-    most_operations: u64,
+    query: Query<'_>,
 ) -> Result<Sustainable, ScenarioError> {
-    let (prober, pilot) = Prober::start(modes, source, seed, most_operations)?;
-    let mut notes = Vec::from_iter(left_out(&Document::read(source)?));
-    if let Some(end) = pilot.overload {
-        notes.push(format!(
-            "even {:.2} operations a second are not sustained",
-            pilot.rate
-        ));
-        let mut figures = Figures::default();
-        for rate in [Figure::Offered, Figure::Ok, Figure::Replicated] {
-            figures.set(rate, pilot.figures.get(rate).map(|_| 0.0));
+    let (prober, pilot) = Prober::start(modes, source, query)?;
+    let (mut notes, mut curve) = (prober.notes.clone(), vec![pilot.clone()]);
+    // The pilot has few operations, so a single slow one can put it beyond the bound.
+    if pilot.overload == Some(End::Latency) || query.is_full && pilot.overload == Some(End::Lag) {
+        climb(&prober, &mut curve)?;
+    }
+    let start = curve.iter().rfind(|it| it.overload.is_none()).cloned();
+    let mut search = start.map(|start| Search::new(start, prober.largest_rate()));
+    if let Some(search) = &mut search {
+        search.above = curve.iter().find(|it| it.rate > search.best.rate).cloned();
+        while let Some(rate) = search.next_rate() {
+            curve.push(prober.probe(rate)?);
+            search.add(curve[curve.len() - 1].clone());
         }
-        return Ok(Sustainable {
-            figures,
-            end,
-            limits: Vec::new(),
-            clients: pilot.clients,
-            probes: 0,
-            notes,
-        });
+        if let Some(above) = search.above.as_ref().filter(|_| !search.is_resolved()) {
+            notes.push(format!("the search stopped after {MOST_PROBES} probes; the limit is between {:.0}/s and {:.0}/s", search.best.rate, above.rate));
+        }
+        notes.extend(few_keys(&search.best.figures));
+        curve.sort_by(|one, other| one.rate.total_cmp(&other.rate));
+        if query.is_full {
+            climb(&prober, &mut curve)?;
+        }
     }
-    let mut search = Search::new(pilot, prober.largest_rate());
-    while let Some(rate) = search.next_rate() {
-        search.add(prober.probe(rate)?);
+    let asked = search.as_ref().map(|it| it.best.rate);
+    let (mut best, end) = match search {
+        Some(search) => (search.best, search.above.and_then(|it| it.overload)),
+        None => (pilot.clone(), pilot.overload),
+    };
+    if asked.is_none() {
+        notes.push(format!("even {} operations a second are beyond the bound; latency and lag are those of that rate", pilot.rate));
+        notes.extend(
+            (end == Some(End::Lag))
+                .then(|| "`--slo lag=none` gives the rate that clients see".to_owned()),
+        );
+        for rate in [Figure::Offered, Figure::Ok, Figure::Replicated] {
+            best.figures.set(rate, pilot.figures.get(rate).map(|_| 0.0));
+        }
+        best.limits.clear();
     }
-    let Search { best, above, .. } = &search;
-    if let Some(above) = above.as_ref().filter(|_| !search.is_resolved()) {
-        notes.push(format!(
-            "the search stopped after {MOST_PROBES} probes; the limit is between {:.0}/s and {:.0}/s",
-            best.rate, above.rate
-        ));
-    }
-    notes.extend(few_keys(&best.figures));
-    let end = above.as_ref().and_then(|it| it.overload);
+    let peak = curve.iter().map(|it| it.delivered).fold(0.0, f64::max);
+    let at_baseline =
+        query
+            .baseline_rate
+            .map(|rate| match curve.iter().find(|it| it.rate == rate) {
+                Some(known) => Ok(known.figures),
+                None => prober.probe(rate).map(|it| it.figures),
+            });
     Ok(Sustainable {
-        figures: best.figures,
         end: end.unwrap_or(End::LargestRate),
-        limits: best.limits.clone(),
+        peak: peak.max(best.figures.get(Figure::Ok).unwrap_or(0.0)),
+        cost: (query.is_full && peak > 0.0)
+            .then(|| prober.cost(asked.unwrap_or(peak)))
+            .transpose()?
+            .flatten(),
+        at_baseline: at_baseline.transpose()?,
+        figures: best.figures,
+        limits: best.limits,
         clients: best.clients,
-        probes: search.probes,
+        asked,
+        curve,
         notes,
     })
 }
 
-/// Names the parts of a file that would make the load or the system change during a probe.
-fn left_out(document: &Document) -> Option<String> {
-    let count = |key| Some(document.at(&[key])?.as_array()?.len()).filter(|count| *count > 0);
-    let parts = [("fault", "fault"), ("step", "step"), ("load", "load phase")];
-    let parts = parts.map(|(key, noun)| Some(counted(count(key)?, noun)));
-    let parts: Vec<String> = parts.into_iter().flatten().collect();
-    (!parts.is_empty()).then(|| {
-        format!(
-            "the search needs a steady state, so it leaves out {}; `run` measures the file as it is",
-            parts.join(", ")
-        )
-    })
+/// Adds probes above the last one, until the system is offered half as much again as it has ever delivered.
+fn climb(prober: &Prober<'_>, curve: &mut Vec<Probe>) -> Result<(), ScenarioError> {
+    loop {
+        let (peak, last) = (
+            curve.iter().map(|it| it.delivered).fold(0.0, f64::max),
+            &curve[curve.len() - 1],
+        );
+        if last.rate >= (peak * 1.5).min(prober.largest_rate())
+            || last.overload == Some(End::Breakdown)
+        {
+            return Ok(());
+        }
+        let busiest = last.limits.first().map_or(0.0, |it| it.busy);
+        let factor = (1.6 / busiest).clamp(1.6, CLIMB) * (last.delivered / last.rate).min(1.0);
+        curve.push(prober.probe((last.rate * factor.max(1.3)).min(prober.largest_rate()))?);
+    }
 }
 
 /// Warns if newer writes replace many before they have spread. The keys then bound the backlog, whatever the replicas can carry.
@@ -234,6 +302,16 @@ impl Search {
 
     fn is_resolved(&self) -> bool {
         match &self.above {
+            // Clients get less than they ask for, and asking for more gives no more.
+            Some(above)
+                if self.best.delivered < self.best.rate * 0.95
+                    && (1.0..RESOLUTION).contains(
+                        &(above.delivered.max(self.best.delivered)
+                            / above.delivered.min(self.best.delivered)),
+                    ) =>
+            {
+                true
+            }
             // A step of exactly the resolution must count, however it is rounded.
             Some(above) => above.rate <= self.best.rate * self.resolution(above) * 1.001,
             None => self.best.rate >= self.largest_rate,

@@ -325,12 +325,25 @@ impl Machine {
     }
 
     pub(crate) fn take_departures(&mut self) -> Vec<Departure> {
-        std::mem::take(&mut self.objects.sockets.departures)
+        let departures = std::mem::take(&mut self.objects.sockets.departures);
+        for departure in &departures {
+            if let Departure::Segment(_, crate::Segment::Data(bytes))
+            | Departure::Datagram(.., bytes) = departure
+            {
+                self.processor.unpaid_bytes += bytes.len() as u64;
+            }
+        }
+        departures
     }
 
     pub(crate) fn deliver(&mut self, arrival: Arrival, clock: Clock) {
         self.set_clock(clock);
         self.has_input = true;
+        if let Arrival::Segment(_, crate::Segment::Data(bytes)) | Arrival::Datagram(.., bytes) =
+            &arrival
+        {
+            self.processor.unpaid_bytes += bytes.len() as u64;
+        }
         self.objects.sockets.deliver(arrival, self.clocks.now);
     }
 

@@ -1,6 +1,6 @@
 //! How much a guest may do in one step, and what becomes of one that never waits.
 //!
-//! Calls take no time as a rule. On a slow processor they do, and so they do once a child spins: that would stop time otherwise, and
+//! Calls take no time as a rule. They do if the guest has costs or a slow processor, and so they do once a child spins: that would stop time otherwise, and
 //! on Linux the server beside it goes on.
 
 use super::Machine;
@@ -21,10 +21,17 @@ const STOPS_OF_A_STEP: u64 = 10_000;
 const SATURATION: u64 = 10;
 const SATURATED_SLICE: u64 = 10 * MILLISECOND;
 
+/// The time of a step of a guest with costs. What it sends leaves at the beginning of the step, so that is up to this much too early.
+const COSTLY_SLICE: u64 = 50_000;
+
 /// The one processor of a guest.
 #[derive(Clone, Default)]
 pub(crate) struct Processor {
     pub(super) pace: Pace,
+    /// The time of a call, and of 1024 bytes that it sends or receives.
+    pub(super) costs_ns: (u64, u64),
+    /// Such bytes that it has not paid for yet.
+    pub(super) unpaid_bytes: u64,
     /// No thread runs before this time.
     pub(super) busy_until: u64,
     /// The stops of the steps that were too short for their work, since all threads last waited: all, and those of the first process.
@@ -49,12 +56,37 @@ impl Machine {
 
     /// The time of a call, and the stops of a step.
     pub(super) fn speed(&self) -> (u64, u64) {
-        let (factor, slice) = match self.processor.pace {
-            Pace::Slow(factor) => (u64::from(factor.max(1)), MILLISECOND),
-            _ if self.is_saturated() => (SATURATION, SATURATED_SLICE),
+        let cost = self.processor.costs_ns.0;
+        let (call_ns, slice) = match self.processor.pace {
+            Pace::Slow(factor) => (
+                u64::from(factor.max(1)).saturating_mul(if cost > 0 { cost } else { CALL_NS }),
+                MILLISECOND,
+            ),
+            _ if cost > 0 => (cost, COSTLY_SLICE),
+            _ if self.is_saturated() => (SATURATION * CALL_NS, SATURATED_SLICE),
             _ => return (0, STOPS_OF_A_STEP),
         };
-        (factor * CALL_NS, (slice / (factor * CALL_NS)).max(1))
+        (call_ns, (slice / call_ns).max(1))
+    }
+
+    /// Whether its calls have a cost. It is then measured, and no thread waits without a reason.
+    pub(super) fn has_costs(&self) -> bool {
+        self.processor.costs_ns.0 > 0
+    }
+
+    pub(crate) fn set_costs(&mut self, call_ns: u64, kib_ns: u64) {
+        self.processor.costs_ns = (call_ns, kib_ns);
+    }
+
+    pub(crate) fn busy_until(&self) -> u64 {
+        self.clocks
+            .for_caller(self.processor.busy_until.max(self.clocks.now))
+    }
+
+    /// The time for the bytes that have come or gone since it last paid.
+    pub(super) fn pay_for_bytes(&mut self) -> u64 {
+        std::mem::take(&mut self.processor.unpaid_bytes).saturating_mul(self.processor.costs_ns.1)
+            / 1024
     }
 
     pub(super) fn on_idle(&mut self) {
@@ -63,7 +95,7 @@ impl Machine {
 
     /// Counts a step that has ended after so many stops although threads could run.
     pub(super) fn on_busy_step(&mut self, stops: u64) {
-        if self.processor.pace != Pace::Full {
+        if self.processor.pace != Pace::Full || self.has_costs() {
             return;
         }
         let process = self.processes.get(self.current.0);

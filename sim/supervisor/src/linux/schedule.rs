@@ -76,7 +76,8 @@ impl Machine {
             _ => {
                 let (call_ns, most_stops) = self.speed();
                 let next = self.run_threads(stops + most_stops)?;
-                self.processor.busy_until = now + call_ns * (self.stops - stops);
+                self.processor.busy_until =
+                    now + call_ns * (self.stops - stops) + self.pay_for_bytes();
                 next.max(self.processor.busy_until)
             }
         };
@@ -111,9 +112,15 @@ impl Machine {
             }
             if self.stops >= last_stop {
                 self.on_busy_step(self.stops - stops);
-                return Ok(now + MILLISECOND);
+                return Ok(if self.has_costs() {
+                    now
+                } else {
+                    now + MILLISECOND
+                });
             }
-            if let Some(later) = self.scheduler.delay(now) {
+            if !self.has_costs()
+                && let Some(later) = self.scheduler.delay(now)
+            {
                 return Ok(later);
             }
             if let (Some(spinner), 2..) = (self.processor.spinner, runnable.len()) {

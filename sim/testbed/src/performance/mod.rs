@@ -15,6 +15,9 @@ pub use crate::world::nodes::meter::AckedWrite;
 use crate::world::nodes::meter::{Readings, Work};
 use netsplit_checkers::history::Headers;
 
+/// When a write was invoked, was acknowledged, and had reached all replicas.
+type Sampled = (Time, Time, Option<Time>);
+
 /// Measurements of one run.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
@@ -28,6 +31,12 @@ pub struct Performance {
     /// Writes that were acknowledged before the end of the window, in that order; none if the mode has no
     /// [`REPLICATION`](netsplit::Mode::REPLICATION).
     pub writes: Option<Vec<AckedWrite>>,
+    /// In place of these, if replication is measured from outside: when each write was acknowledged, and a sample of them.
+    pub sample: Option<(Vec<Time>, Vec<AckedWrite>)>,
+    /// Messages that servers sent each other within the window. On a stream each piece counts, and so does each grant of room.
+    pub server_messages: u64,
+    /// Flushes that have ended on servers within the window.
+    pub flushes: u64,
     /// Bytes that servers sent each other within the window, with the headers of packets.
     pub server_bytes: u64,
     /// The busiest link between servers, disk and processor of a server, as far as the scenario limits them.
@@ -89,10 +98,41 @@ impl Performance {
             window: start.min(ended)..end.min(ended),
             ended,
             operations: operations.collect(),
+            sample: None,
+            server_messages: after.messages.saturating_sub(before.messages),
+            flushes: after.flushes.saturating_sub(before.flushes),
             server_bytes: link_bytes.iter().sum(),
             loads: loads(setup, &link_bytes, &readings.work),
             writes: has_writes.then_some(readings.writes),
         }
+    }
+
+    /// Adds what was measured from outside: when each write was acknowledged, and a sample of them.
+    pub fn add_sample(&mut self, (acks, sampled): (Vec<Time>, Vec<Sampled>)) {
+        let write = |(invoked, acked, spread)| AckedWrite {
+            invoked,
+            acked,
+            spread,
+            durable: None,
+            is_replaced: false,
+        };
+        self.sample = Some((acks, sampled.into_iter().map(write).collect()));
+    }
+
+    /// Adds the load of the busiest processor of a program.
+    pub fn add_processor(&mut self, name: String, busy: Span) {
+        self.loads.push(ResourceLoad {
+            kind: "processor",
+            name,
+            busy,
+        });
+    }
+
+    /// The writes whose way to the replicas is known: all, or a sample.
+    pub fn followed(&self) -> Option<&[AckedWrite]> {
+        self.writes
+            .as_deref()
+            .or(self.sample.as_ref().map(|it| &it.1[..]))
     }
 
     /// Length of the window.
@@ -128,7 +168,18 @@ impl Performance {
 
     /// Number of writes that were acknowledged within the window.
     pub fn acknowledged(&self) -> Option<usize> {
+        let of_sample = || {
+            Some(
+                self.sample
+                    .as_ref()?
+                    .0
+                    .iter()
+                    .filter(|it| self.window.contains(it))
+                    .count(),
+            )
+        };
         self.count_writes(|it| self.window.contains(&it.acked))
+            .or_else(of_sample)
     }
 
     /// Number of writes that reached their last replica within the window.
@@ -168,7 +219,7 @@ impl Performance {
 
     /// Lags of the writes that were acknowledged within the window, ascending.
     pub fn lags(&self) -> Option<Vec<Span>> {
-        let writes = self.writes.as_ref()?.iter();
+        let writes = self.followed()?.iter();
         let writes = writes.filter(|it| self.window.contains(&it.acked));
         Some(ascending(writes.map(|it| self.lag(it))))
     }

@@ -107,7 +107,13 @@ impl dyn Runnable + '_ {
     /// processors.
     pub fn performance(&self, seed: u64, from: Span) -> Option<Performance> {
         let run = || self.run_unjudged(seed, Measures::Load { from }).performance;
-        Some(*self.setup().backend.is_none().then(run)??)
+        Some(
+            *self
+                .setup()
+                .backend
+                .is_none_or(|it| it.can_stop())
+                .then(run)??,
+        )
     }
 
     /// History of the client operations of a run, as the text of a file: see [`export`](super::export).

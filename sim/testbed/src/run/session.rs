@@ -22,6 +22,9 @@ pub trait Session<M: Mode>: 'static {
         None
     }
 
+    /// Adds to the performance what only the processes know.
+    fn measure(&mut self, _performance: &mut crate::performance::Performance) {}
+
     /// Adds to the judged run what only the processes know.
     fn complete(&mut self, _scenario: &Scenario<M>, _run: &mut Run) {}
 }

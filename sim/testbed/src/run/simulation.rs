@@ -185,7 +185,7 @@ impl<M: Mode> Simulation for Running<'_, M> {
     fn finish(self: Box<Self>) -> Run {
         let (scenario, measures) = (self.scenario, self.measures);
         let (result, readings) = self.world.finish();
-        let performance = readings.map(|readings| {
+        let mut performance = readings.map(|readings| {
             let times = (result.origin, result.ended);
             let readings = (readings, M::REPLICATION.is_some());
             Box::new(Performance::new(
@@ -201,6 +201,7 @@ impl<M: Mode> Simulation for Running<'_, M> {
             .map(|session| session.hooks.borrow_mut());
         if let Some(session) = &mut session {
             session.end(scenario, &result);
+            performance.iter_mut().for_each(|it| session.measure(it));
         }
         let mut run = unjudged(self.seed, result.digest, result.events);
         match measures {

@@ -28,7 +28,7 @@ use netsplit_format::{file, options};
 pub use self::effect::cut_to_phase;
 pub use self::mode_info::{ModeInfo, OperationInfo, Sections};
 pub(crate) use self::mode_info::{USUAL_SERVERS, default_config, default_servers};
-pub use self::resources::Machine;
+pub use self::resources::{CALL, Machine};
 use self::validator::Validator;
 pub use self::validator::{scenario_seeds, seed_range};
 pub use self::vocabulary::Vocabulary;

@@ -35,6 +35,9 @@ pub struct ModeInfo {
     pub refuses_bench: Option<&'static str>,
     /// Whether its nodes are programs under the supervisor.
     pub is_supervised: bool,
+    /// Whether it measures replication from outside. Under `Measures::Load` its last clients, one for
+    /// each server, are then observers.
+    pub has_observers: bool,
     /// Corrects the definitions of its schema, which follow from its default options.
     pub amend_schema: fn(&mut Map<String, Value>),
     /// Corrects its description.
@@ -265,6 +268,7 @@ impl ModeInfo {
         ModeInfo {
             refuses_bench: None,
             is_supervised: false,
+            has_observers: false,
             amend_schema: |_| {},
             amend_description: |_| {},
             bench: &M::EXTRAS.bench,

@@ -86,19 +86,52 @@ impl Machine {
         ("gce_8_vcpu", Machine::GCE_8_VCPU),
         ("aws_m5_large", Machine::AWS_M5_LARGE),
     ];
-
-    pub(super) fn cpu(&self, file: &CpuFile) -> CpuSetup {
-        CpuSetup {
-            message: file.message.unwrap_or(self.cpu.message),
-            kib: file.kib.unwrap_or(self.cpu.kib),
-        }
-    }
 }
+
+/// The time of a real server's system call with the code before it, on the machine `gce_8_vcpu` and wherever `bench` has no other.
+/// reports/throughput.md has its measurement. On another machine it keeps its proportion to the time of a message.
+pub const CALL: CpuSetup = CpuSetup {
+    message: Span::micros(10),
+    kib: Span::nanos(500),
+};
 
 /// Default size of a link's queue in bytes, where there is a bandwidth.
 const QUEUE: u64 = 4 << 20;
 
 impl Validator<'_> {
+    /// The costs of messages, and those of the system calls of real servers.
+    pub(super) fn processors(
+        &self,
+        machine: &Machine,
+        file: &CpuFile,
+    ) -> Result<(CpuSetup, CpuSetup), ScenarioError> {
+        let (usual, kib) = (machine.cpu.message, file.kib.unwrap_or(machine.cpu.kib));
+        if !self.mode.hosts_programs {
+            if let Some(call) = &file.call {
+                return Err(self
+                    .at(call.span(), "only real servers make system calls")
+                    .help("set `message`"));
+            }
+            return Ok((
+                CpuSetup {
+                    message: file.message.unwrap_or(usual),
+                    kib,
+                },
+                CpuSetup::default(),
+            ));
+        }
+        let of_machine =
+            CALL.message * usual.as_nanos() / Machine::GCE_8_VCPU.cpu.message.as_nanos();
+        let call = file.call.as_ref().map_or(of_machine, |it| *it.get_ref());
+        Ok((
+            CpuSetup {
+                message: file.message.unwrap_or_default(),
+                kib: Span::ZERO,
+            },
+            CpuSetup { message: call, kib },
+        ))
+    }
+
     pub(super) fn machine(&self, name: Option<&Spanned<String>>) -> Result<Machine, ScenarioError> {
         name.map_or(Ok(Machine::FREE), |name| {
             self.one_of(name, "class of machine", &Machine::ALL)

@@ -122,7 +122,7 @@ impl<'a> Validator<'a> {
         let workload = self.workload(&file.workload, &file.load, length)?;
         self.reader.zones = self.zones(file.zones.take())?;
         let machine = self.machine(file.machine.as_ref())?;
-        let cpu = machine.cpu(&file.cpu);
+        let (cpu, call_cpu) = self.processors(&machine, &file.cpu)?;
         self.reader.within = fault_limits(&file, &contract, cpu.counts(), length);
         let (fault_keys, faults) = self.faults_and_steps(&mut file, uses_key)?;
         let network = self.network(&file.network, &machine)?;
@@ -166,6 +166,7 @@ impl<'a> Validator<'a> {
             network,
             disk: self.disk(&file.disk, &machine)?,
             cpu,
+            call_cpu,
             clock,
             workload,
             value_edges: self.value_edges(&file.workload)?,

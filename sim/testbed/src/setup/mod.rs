@@ -105,6 +105,8 @@ pub struct Setup {
     pub disk: DiskSetup,
     /// Processors.
     pub cpu: CpuSetup,
+    /// The same for real servers: `message` is the time of a system call, and `kib` that of the bytes which they send and receive.
+    pub call_cpu: CpuSetup,
     /// Clocks.
     pub clock: ClockSetup,
     /// Clients.

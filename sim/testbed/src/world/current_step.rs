@@ -5,7 +5,6 @@ use std::cell::Cell;
 use std::sync::OnceLock;
 
 use netsplit::{NodeId, Time};
-use tracing::level_filters::LevelFilter;
 
 thread_local! {
     static STEP: Cell<Option<(Time, NodeId)>> = const { Cell::new(None) };
@@ -16,12 +15,10 @@ thread_local! {
 /// Tells a tracer that a run begins or ends.
 static ANNOUNCE: OnceLock<fn(Option<u64>)> = OnceLock::new();
 
-/// Begins or ends a step. Does nothing without a subscriber or a tracer.
+/// Begins or ends a step.
 #[inline]
 pub(crate) fn set(step: Option<(Time, NodeId)>) {
-    if LevelFilter::current() != LevelFilter::OFF {
-        STEP.set(step);
-    }
+    STEP.set(step);
     if ANNOUNCE.get().is_some() {
         publish(step);
     }
@@ -52,7 +49,7 @@ pub fn latest() -> (Time, Option<NodeId>) {
     LATEST.get()
 }
 
-/// The running step, for a subscriber. The tasks of a service for madsim run outside of steps.
+/// The running step. The tasks of a service for madsim run outside of steps.
 pub fn get() -> Option<(Time, NodeId)> {
     STEP.get()
 }

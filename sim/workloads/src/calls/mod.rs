@@ -3,6 +3,7 @@
 mod call;
 mod choice;
 mod exchange;
+mod observers;
 
 pub use self::call::{Answer, Call, PADDING, sized};
 pub use self::choice::{
@@ -10,3 +11,4 @@ pub use self::choice::{
     operations,
 };
 pub use self::exchange::{Calls, Request, Response, outcome};
+pub use self::observers::{Look, Observers};

@@ -6,7 +6,7 @@ use netsplit_testbed::scenario::ScenarioError;
 
 use super::question::Setting;
 use super::subject::{Subject, Workload};
-use crate::bench::{Figures, matrix};
+use crate::bench::Figures;
 
 /// Ending of the name of the case.
 pub const NAME: &str = "partition";
@@ -38,7 +38,6 @@ pub(super) fn measure(subject: &Subject<'_>) -> Result<Figures, ScenarioError> {
     );
     let load = Workload {
         clients: 30,
-        client_latency: matrix::CLIENT,
         per_second: 100,
         length: Span::secs(BEFORE + CUT + AFTER),
     };

@@ -12,7 +12,7 @@ use netsplit_testbed::scenario::{ScenarioError, Source};
 
 use self::question::{BASE, Question, Setting};
 use self::subject::{Subject, Workload};
-use super::sustainable::{self, MOST_OPERATIONS, Sustainable};
+use super::sustainable::{self, Query, Sustainable};
 use super::{Figures, matrix};
 use crate::figures::Figure;
 
@@ -86,7 +86,7 @@ impl SyncCase<'_> {
             return Ok(Figures::new());
         }
         let source = self.subject.source(setting, &Workload::SEARCH, "");
-        let found = sustainable::find(&[self.subject.mode], &source, 0, MOST_OPERATIONS)?;
+        let found = sustainable::find(&[self.subject.mode], &source, Query::RATE)?;
         let mut figures = Figures::new();
         for (name, figure) in [(REPLICATED, Figure::Replicated), (BYTES, Figure::Bytes)] {
             let value = found.figures.get(figure);
@@ -124,7 +124,6 @@ impl SyncCase<'_> {
         let tail = Span::millis(500 + get(Figure::LagP99) as u64);
         let load = Workload {
             clients: found.clients,
-            client_latency: matrix::CLIENT,
             per_second,
             length: settling + window + tail,
         };

@@ -5,13 +5,10 @@ use netsplit::bench_profile::ClusterSize;
 use serde::Deserialize;
 
 use super::subject::Subject;
-use crate::bench::matrix::{self, LINKS};
+use crate::bench::matrix::LINKS;
 
 /// Name of the setting from which all others differ in one parameter.
 pub const BASE: &str = "base";
-
-/// Processor times for a message, the base first. The cost of a search grows with its rate, so the base is a small machine.
-const MESSAGES: [Span; 2] = [Span::micros(110), matrix::MESSAGE];
 
 /// Parameters of a case.
 #[derive(Clone, Debug)]
@@ -19,12 +16,9 @@ pub struct Setting {
     /// [`BASE`], or what differs from it.
     pub name: String,
     pub(super) size: ClusterSize,
-    /// Bytes of a value.
-    pub(super) value: u64,
     pub(super) latency: Span,
     pub(super) megabits: u64,
     pub(super) loss: f64,
-    pub(super) message: Span,
     /// A line of `[options]`, or nothing.
     pub(super) option: &'static str,
 }
@@ -34,11 +28,9 @@ impl Setting {
         Setting {
             name: BASE.to_owned(),
             size: subject.mode.load().sizes[0],
-            value: 256,
             latency: LINKS[0].1,
             megabits: 1_000,
             loss: 0.0,
-            message: MESSAGES[0],
             option: "",
         }
     }
@@ -59,36 +51,24 @@ pub struct Point {
 pub enum Question {
     /// Number of servers.
     Nodes,
-    /// Size of a value.
-    Value,
     /// Time between two rounds of replication.
     Interval,
-    /// Size of the buffers.
-    Buffers,
-    /// Size of a batch.
-    Batch,
     /// Bandwidth of the links.
     Bandwidth,
     /// Latency of the links.
     Distance,
     /// Share of lost messages.
     Loss,
-    /// Processor time for a message.
-    Processor,
 }
 
 impl Question {
     /// In the order of the report.
-    pub const ALL: [Question; 9] = [
+    pub const ALL: [Question; 5] = [
         Question::Nodes,
-        Question::Value,
         Question::Interval,
-        Question::Buffers,
-        Question::Batch,
         Question::Bandwidth,
         Question::Distance,
         Question::Loss,
-        Question::Processor,
     ];
 
     /// Values of the parameter for a subject; none if it has no such option.
@@ -113,15 +93,6 @@ impl Question {
                     it.size = *size
                 })
             })),
-            Question::Value => Vec::from([16, 256, 2 << 10, 16 << 10].map(|bytes: u64| {
-                let label = match bytes {
-                    ..1024 => format!("{bytes} B"),
-                    _ => format!("{} KiB", bytes >> 10),
-                };
-                point(bytes as f64, label, bytes == base.value, &|it| {
-                    it.value = bytes
-                })
-            })),
             Question::Bandwidth => Vec::from([1, 10, 1_000].map(|megabits: u64| {
                 let (label, is_base) = (format!("{megabits} Mbit/s"), megabits == base.megabits);
                 point(megabits as f64, label, is_base, &|it| {
@@ -140,31 +111,23 @@ impl Question {
                     it.loss = percent / 100.0
                 })
             })),
-            Question::Processor => Vec::from(MESSAGES.map(|time| {
-                let (micros, is_base) = (time.as_nanos() / 1_000, time == base.message);
-                point(micros as f64, format!("{micros} us"), is_base, &|it| {
-                    it.message = time
-                })
-            })),
-            Question::Interval | Question::Buffers | Question::Batch => {
-                let lines = self.option_lines(subject).into_iter();
+            Question::Interval => {
+                let lines = intervals(subject).into_iter();
                 lines.map(|line| option_point(subject, line)).collect()
             }
         }
     }
+}
 
-    /// Lines of `[options]` that are compared. The `batch` of a profile is an interval if its values are times.
-    fn option_lines(self, subject: &Subject<'_>) -> Vec<&'static str> {
-        let batch = subject.mode.load().batch.map_or(&[][..], |it| it.1);
-        let is_interval = batch.iter().all(|line| duration(line).is_some());
-        let listed = |lines: &'static [String]| lines.iter().map(String::as_str).collect();
-        match (self, subject.extras()) {
-            (Question::Interval, Some(it)) if !it.intervals.is_empty() => listed(&it.intervals),
-            (Question::Buffers, Some(it)) => listed(&it.buffers),
-            (Question::Interval, _) if is_interval => batch.to_vec(),
-            (Question::Batch, _) if !is_interval => batch.to_vec(),
-            _ => Vec::new(),
+/// Lines of `[options]` that set the interval. The `batch` of a profile is one if its values are times.
+fn intervals(subject: &Subject<'_>) -> Vec<&'static str> {
+    let batch = subject.mode.load().batch.map_or(&[][..], |it| it.1);
+    match subject.extras() {
+        Some(extras) if !extras.intervals.is_empty() => {
+            extras.intervals.iter().map(String::as_str).collect()
         }
+        _ if batch.iter().all(|line| duration(line).is_some()) => batch.to_vec(),
+        _ => Vec::new(),
     }
 }
 

@@ -14,13 +14,15 @@ use crate::bench::matrix::{self, FLUSH};
 /// So many keys that a newer write hardly ever replaces one on its way.
 const KEYS: u64 = 1_000_000;
 
+/// The cost of a search grows with its rate, so the processors are so many times slower than those of `gce_8_vcpu`.
+const SLOWER: u64 = 10;
+
 /// A table of `shipped.toml`, which describes the fields.
 #[derive(Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(super) struct Extras {
     options: Vec<String>,
     pub(super) intervals: Vec<String>,
-    pub(super) buffers: Vec<String>,
     is_costly: bool,
     variants: BTreeMap<String, Vec<String>>,
 }
@@ -51,18 +53,15 @@ pub struct Subject<'a> {
 /// Load of a run.
 pub(super) struct Workload {
     pub(super) clients: u64,
-    pub(super) client_latency: Span,
     pub(super) per_second: u64,
     /// Time for which the clients write, after the mode's warm-up.
     pub(super) length: Span,
 }
 
 impl Workload {
-    /// For the search, which sets the load itself. It lets latency grow in proportion to that at light load, and modes batch more as
-    /// queues grow. With clients in the rack, the search would end early there, and slow links would seem to raise throughput.
+    /// For the search, which sets the load itself.
     pub(super) const SEARCH: Workload = Workload {
         clients: 20,
-        client_latency: Span::millis(5),
         per_second: 1,
         length: Span::millis(1),
     };
@@ -131,11 +130,9 @@ impl<'a> Subject<'a> {
         let (mode, profile, warm_up) = (self.mode, self.mode.load(), self.warm_up());
         let Setting {
             size,
-            value,
             latency,
             megabits,
             loss,
-            message,
             option,
             ..
         } = setting;
@@ -148,9 +145,8 @@ impl<'a> Subject<'a> {
             .into_iter()
             .chain(options)
             .collect();
-        // The cost of bytes keeps its proportion to that of a message.
-        let kib = matrix::KIB.as_nanos() * message.as_nanos() / matrix::MESSAGE.as_nanos();
-        let client_latency = load.client_latency;
+        let (message, kib) = (matrix::MESSAGE * SLOWER, matrix::KIB.as_nanos() * SLOWER);
+        let client_latency = matrix::CLIENT;
         let silence = match profile.warm_up {
             0 => String::new(),
             _ => format!("[[load]]\nat = \"0s\"\nfor = \"{warm_up}\"\nrate = \"0/s\"\n"),
@@ -167,7 +163,7 @@ impl<'a> Subject<'a> {
             matrix::workload(
                 (load.clients, load.per_second, KEYS),
                 &matrix::mix(mode, profile.writes, false),
-                &format!("{value}B")
+                "256B"
             ),
         );
         Source::new(format!("{}.toml", self.case_name(&setting.name)), text)

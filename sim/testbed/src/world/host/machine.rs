@@ -37,6 +37,7 @@ pub(crate) struct Machine {
     pub(crate) disk_accesses: u64,
     /// Bytes of all flushes, if the disk has a bandwidth.
     pub(crate) flushed_bytes: u64,
+    pub(crate) ended_flushes: u64,
     /// Last flush id that the process has used.
     pub(crate) last_flush: FlushId,
     /// Last flush that was reported to the process since it started.
@@ -102,6 +103,7 @@ impl Machine {
             disk_ordinal: 0,
             disk_accesses: 0,
             flushed_bytes: 0,
+            ended_flushes: 0,
             last_flush: FlushId(0),
             reported_flush: None,
             boot_failed: false,

@@ -72,6 +72,7 @@ pub struct Network {
     capacity: Option<LinkCapacity>,
     /// Bytes on each link between servers, with headers; empty unless the run is measured.
     sent_bytes: Vec<u64>,
+    pub(crate) messages_between_servers: u64,
     distributions: Vec<Latency>,
     /// Kind for segments of streams that contain no message.
     control: usize,
@@ -111,6 +112,7 @@ impl Network {
             packet_faults: setup.packet_faults,
             capacity: setup.capacity,
             sent_bytes: Vec::new(),
+            messages_between_servers: 0,
             distributions,
             control: kinds,
             links: Links::new(placement, kinds + 1),
@@ -134,6 +136,7 @@ impl Network {
     fn count(&mut self, link: usize, bytes: u64) {
         if let Some(sent) = self.sent_bytes.get_mut(link) {
             *sent += bytes;
+            self.messages_between_servers += 1;
         }
     }
 

@@ -5,10 +5,11 @@
 //! whenever the clock passes a multiple of the power of two that is a 64th of its age or less. A lag is too long by that much at most.
 //! At the two ends of the window all writes are tested, so the number of writes within it is exact.
 
+use std::collections::VecDeque;
 use std::ops::Range;
 
 use netsplit::replication::{Holding, Replicas, ServerStates, TrackedWrite};
-use netsplit::{Cluster, Mode, NodeId, OpId, Span, Time};
+use netsplit::{Cluster, FlushId, Mode, NodeId, OpId, Span, Time};
 
 use super::Nodes;
 use super::cluster_view::View;
@@ -23,10 +24,14 @@ const LONG_BACKLOG: usize = 4096;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct AckedWrite {
+    /// Time of its request.
+    pub invoked: Time,
     /// Time at which its client got the response.
     pub acked: Time,
     /// Time from which no replica lacked it; none if one still did at the end of the run.
     pub spread: Option<Time>,
+    /// Time at which all flushes had ended that servers had begun by then; none if that is not known.
+    pub durable: Option<Time>,
     /// Whether some replica had a newer write in its place at that time.
     pub is_replaced: bool,
 }
@@ -36,6 +41,9 @@ pub struct AckedWrite {
 pub(crate) struct Work {
     /// Bytes on each link between servers, with headers: a row for each sender.
     pub(crate) link_bytes: Vec<u64>,
+    /// Messages between servers, and flushes.
+    pub(crate) messages: u64,
+    pub(crate) flushes: u64,
     /// Bytes that each server has flushed, if disks have a bandwidth.
     pub(crate) disk_bytes: Vec<u64>,
     /// Processor time of each server.
@@ -71,6 +79,8 @@ impl Readings {
                 let servers = || env.machines[..env.servers].iter();
                 *work = Work {
                     link_bytes: env.network.bytes_between_servers(),
+                    messages: env.network.messages_between_servers,
+                    flushes: servers().map(|it| it.ended_flushes).sum(),
                     disk_bytes: servers().map(|it| it.flushed_bytes).collect(),
                     cpu_time: servers().map(|it| it.cpu.worked).collect(),
                 };
@@ -86,12 +96,18 @@ pub(crate) struct Meter<M: Mode> {
     pub(crate) readings: Readings,
     /// The backlog, oldest first: index of each write in the readings, its client, and its test.
     waiting: Vec<(usize, NodeId, TrackedWrite<M>)>,
+    /// Writes that have spread together, with the last flush of each server at that time.
+    unflushed: VecDeque<(Vec<usize>, Vec<FlushId>)>,
 }
 
 impl<M: Mode> Meter<M> {
     pub(crate) fn new(readings: Readings) -> Meter<M> {
-        let waiting = Vec::new();
-        Meter { readings, waiting }
+        let (waiting, unflushed) = Default::default();
+        Meter {
+            readings,
+            waiting,
+            unflushed,
+        }
     }
 }
 
@@ -143,8 +159,10 @@ impl<M: Mode> Nodes<'_, M> {
             .waiting
             .push((meter.readings.writes.len(), client, write));
         meter.readings.writes.push(AckedWrite {
+            invoked: operation.invoked.at,
             acked: env.now,
             spread: None,
+            durable: None,
             is_replaced: false,
         });
         Some(())
@@ -153,7 +171,12 @@ impl<M: Mode> Nodes<'_, M> {
     /// Reads the meter before the clock advances to `next`, which is [`Time::NEVER`] at the end of the run.
     #[inline(never)]
     pub(crate) fn read_meter(&mut self, env: &Environment, next: Time) {
-        let Some(Meter { readings, waiting }) = self.meter.as_deref_mut() else {
+        let Some(Meter {
+            readings,
+            waiting,
+            unflushed,
+        }) = self.meter.as_deref_mut()
+        else {
             return;
         };
         let tests_all = readings.read_work(env, next) || next == Time::NEVER;
@@ -161,6 +184,13 @@ impl<M: Mode> Nodes<'_, M> {
             return;
         }
         let age = tested_age(env.now, next, waiting.len());
+        // In a long backlog the young writes would be tested most often, and their first moments matter least.
+        let middle = waiting
+            .get(waiting.len() / 2)
+            .filter(|_| waiting.len() > LONG_BACKLOG);
+        let is_early =
+            middle.is_some_and(|it| age < env.now.since(readings.writes[it.0].acked) / 2);
+        let age = if is_early { Span::ZERO } else { age };
         let is_due = |index: usize| tests_all || env.now.since(readings.writes[index].acked) < age;
         let due = waiting.iter().rev().take_while(|it| is_due(it.0)).count();
         let view = View {
@@ -179,7 +209,21 @@ impl<M: Mode> Nodes<'_, M> {
             holding != Holding::Lacks
         };
         let first = waiting.len() - due;
-        waiting.extract_if(first.., has_spread).for_each(drop);
+        let spread = Vec::from_iter(waiting.extract_if(first.., has_spread).map(|it| it.0));
+        let servers = || env.machines[..env.servers].iter();
+        if !spread.is_empty() {
+            unflushed.push_back((spread, servers().map(|it| it.last_flush).collect()));
+        }
+        let is_flushed = |(_, flushes): &mut (_, Vec<FlushId>)| {
+            servers()
+                .zip(&*flushes)
+                .all(|(it, last)| !it.up || it.history.durable >= *last)
+        };
+        while let Some((writes, _)) = unflushed.pop_front_if(is_flushed) {
+            writes
+                .into_iter()
+                .for_each(|it| readings.writes[it].durable = Some(env.now));
+        }
     }
 }
 
