@@ -184,13 +184,27 @@ fn search_keeps_a_lasting_fault_and_moves_two_keys_together() {
     let line = "bench slow.toml --vary fault.0.slow_cpu.factor+workload.keys=2+100,4+200 --slo p99=300ms --json";
     let cells = lines(&folder.run(line, 0).0);
     let [fast, slow] = [0, 1].map(|it| number(&cells[it]["ok_per_s"]));
-    assert!(
-        cells.len() == 2 && (1.6..2.6).contains(&(fast / slow)),
-        "{cells:?}"
-    );
+    // More than twice, since heartbeats take their time at any rate, and more writes share a message at a higher one.
+    assert!(cells.len() == 2 && fast > 2.0 * slow, "{cells:?}");
+    assert!(number(&cells[1]["limits"][0]["busy"]) > 0.9, "{cells:?}");
     assert!(
         number(&cells[0]["peak_per_s"]) >= fast && number(&cells[0]["cost"]["flushes"]) > 2.0,
         "{cells:?}"
+    );
+}
+
+#[test]
+fn request_that_is_lost_counts_although_its_timeout_outlasts_the_probe() {
+    let folder = Folder::new();
+    let text = "mode = 'sibling_quorum'\nnodes = { managing = 3, controllers = 3 }\nseeds = '0..1'\nduration = '2s'\n\
+        cpu.message = '110us'\nnetwork = { latency = '100us', loss = 0.01 }\n\
+        workload = { clients = 3, rate = '50/s', keys = 1000, mix = { put = 1 } }";
+    folder.write("lossy.toml", text);
+    let cell = &lines(&folder.run("bench lossy.toml --json", 0).0)[0];
+    // Two of a hundred requests wait for a timeout of 2 s, at any rate.
+    assert!(
+        number(&cell["ok_per_s"]) == 0.0 && cell["ended_by"] == "latency",
+        "{cell}"
     );
 }
 
@@ -275,7 +289,7 @@ fn bad_setting_is_named_before_anything_runs() {
             "{flags}: {error}"
         );
     }
-    let (_, error) = folder.run("bench raft.toml --vary workload.rate=1/s,2/s", 3);
+    let (_, error) = folder.run("bench raft.toml --vary duration=5s,9s", 3);
     assert!(error.contains("has no effect on `bench`"), "{error}");
     assert!(
         folder

@@ -40,6 +40,9 @@ pub enum Figure {
 }
 
 impl Figure {
+    pub(crate) const LATENCY: [Figure; 3] =
+        [Figure::LatencyP50, Figure::LatencyP99, Figure::LatencyMax];
+
     /// All figures in the order of their declaration, each with its key in files and its heading in tables.
     const TABLE: [(Figure, &str, &str); 14] = [
         (Figure::Offered, "offered_per_s", "offered/s"),
@@ -92,8 +95,7 @@ impl Figures {
         ] {
             figures.set(figure, count.map(|count| performance.per_second(count)));
         }
-        let latency = [Figure::LatencyP50, Figure::LatencyP99, Figure::LatencyMax];
-        figures.set_times(latency, &performance.latencies());
+        figures.set_times(Figure::LATENCY, &performance.latencies());
         let lag = [Figure::LagP50, Figure::LagP99, Figure::LagMax];
         figures.set_times(lag, &performance.lags().unwrap_or_default());
         let backlog = performance.largest_backlog();
@@ -117,7 +119,7 @@ impl Figures {
         figures
     }
 
-    fn set_times(&mut self, figures: [Figure; 3], ascending: &[Span]) {
+    pub(crate) fn set_times(&mut self, figures: [Figure; 3], ascending: &[Span]) {
         for (figure, percent) in figures.into_iter().zip([50, 99, 100]) {
             let time = percentile(ascending, percent);
             self.set(figure, time.map(Span::as_millis_f64));

@@ -5,6 +5,7 @@
 
 mod commands;
 mod observing;
+mod programs;
 
 use std::fmt;
 use std::hash::{Hash, Hasher};
@@ -32,8 +33,6 @@ use crate::system::description::{Description, Nodes};
 use crate::system::mode::{System, Timer, VALID_RESPONSE};
 use crate::system::options::TimesFrom;
 use crate::system::shared::{Run, Shared};
-use crate::text::{joined, printable};
-use crate::values::Words;
 
 const POLL_INTERVAL: Span = Span::millis(20);
 /// Time from an operation without success to the next request.
@@ -319,51 +318,6 @@ impl Client {
             }
         }
         self.call(run, now, Some(clients::Input::Wake), out);
-    }
-
-    /// Starts a command for the servers that a step names. Returns it with its words.
-    fn start(
-        &self,
-        run: &mut Run,
-        owner: Owner,
-        (command, named): (&Words, &[NodeId]),
-        now: Now,
-    ) -> Option<(Hosted, String)> {
-        let found = self
-            .system
-            .client_command(command, (&run.nodes, self.me), named);
-        let found = found
-            .map_err(|why| run.give_up(format!("{} cannot run a command: {why}", self.me)))
-            .ok()?;
-        let words = printable(joined(&found.words, " "), 300);
-        trace_exchange(format_args!("runs {words}"));
-        Some((
-            Hosted::start(run, (self.me, owner), &found, None, now)?,
-            words,
-        ))
-    }
-
-    fn run_program(&mut self, run: &mut Run, now: Now, out: &mut Outbox<System>) {
-        while let Some(hosted) = &mut self.program {
-            let output = hosted.step(run, &self.links, now, out);
-            hosted.send(run, &mut self.links, out);
-            hosted.log.add(output.stderr);
-            let is_fed = self.call(run, now, Some(clients::Input::Output(output.stdout)), out);
-            if let Some(ending) = output.ending {
-                let why = self.end_program(run, ending.to_string(), out);
-                self.call(run, now, Some(clients::Input::Exited(why)), out);
-            } else if !is_fed {
-                return;
-            }
-        }
-    }
-
-    /// Ends its program, if it has one, and adds that to the reason. The next operation gets a new one.
-    fn end_program(&mut self, run: &mut Run, why: String, out: &mut Outbox<System>) -> String {
-        match self.program.take() {
-            Some(hosted) => format!("its program {why}{}", hosted.end(run, &mut self.links, out)),
-            None => why,
-        }
     }
 
     fn on_network(

@@ -365,7 +365,10 @@ mod tests {
     fn search(capacity: f64, share: f64) -> (f64, usize) {
         let probe = |rate: f64| Probe {
             rate,
-            delivered: rate.min(capacity * share),
+            delivered: match rate > capacity {
+                true => rate.min(capacity * share),
+                false => rate,
+            },
             overload: (rate > capacity).then_some(End::Backlog),
             figures: Figures::default(),
             limits: Vec::new(),

@@ -477,6 +477,13 @@ impl<'a> Prober<'a> {
     fn measure(&self, run: &Performance, rate: f64, clients: u64) -> Probe {
         let mut figures = Figures::of(run);
         let operations = || run.operations.iter();
+        // A probe can end before a lost request is repeated. One that is already overdue counts with its age.
+        let open = operations().filter(|it| it.ended.is_none() && run.window.contains(&it.invoked));
+        let ages = open.map(|it| run.ended.since(it.invoked));
+        let mut latencies = run.latencies();
+        latencies.extend(ages.filter(|age| *age > self.query.slo.p99));
+        latencies.sort_unstable();
+        figures.set_times(Figure::LATENCY, &latencies);
         let begun = smooth_rate(run, operations().map(|it| it.invoked));
         let ok = smooth_rate(run, operations().filter_map(|it| it.succeeded()));
         figures.set(Figure::Offered, Some(begun));

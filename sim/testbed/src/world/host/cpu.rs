@@ -51,8 +51,9 @@ impl Environment<'_> {
     fn occupy_cpu(&mut self, slot: usize, bytes: usize) -> Time {
         let cpu = &mut self.machines[slot].cpu;
         let takes = self.setup.cpu.takes(bytes);
-        cpu.worked = cpu.worked + takes;
-        cpu.busy_until = cpu.done_at(cpu.busy_until.max(self.now), takes);
+        let from = cpu.busy_until.max(self.now);
+        cpu.busy_until = cpu.done_at(from, takes);
+        cpu.worked = cpu.worked + cpu.busy_until.since(from);
         cpu.busy_until
     }
 

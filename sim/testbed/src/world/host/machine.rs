@@ -193,7 +193,7 @@ pub(crate) struct CrashTrigger {
 pub(crate) struct Cpu {
     /// Time until which it is busy.
     pub(crate) busy_until: Time,
-    /// Time that all its work so far takes at full speed.
+    /// Time that all its work so far takes, with its slowdowns.
     pub(crate) worked: Span,
     /// Time at which it takes the next queued input, if that is scheduled.
     pub(crate) next_input_at: Option<Time>,
