@@ -1,5 +1,5 @@
 # Every change: the checks, and every scenario on all of its seeds. Every night: a sweep of generated scenarios with new seeds,
-# and a check that the reports are up to date.
+# all real servers, and a check that the reports are up to date.
 name: netsplit
 
 on:
@@ -24,6 +24,9 @@ jobs:
       - uses: actions/checkout@v5
       - run: git config --global --add safe.directory "$PWD"
       - uses: mamba-org/setup-micromamba@v2
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - uses: dtolnay/rust-toolchain@stable
         with:
           components: clippy, rustfmt
@@ -56,6 +59,21 @@ jobs:
             netsplit.xml
             reports/results
             failures
+
+  systems:
+    if: github.event_name == 'schedule'
+    runs-on: ubuntu-latest
+    container:
+      image: buildpack-deps:bookworm
+      options: --cap-add SYS_PTRACE --security-opt seccomp=unconfined
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v5
+      - uses: mamba-org/setup-micromamba@v2
+      - uses: dtolnay/rust-toolchain@stable
+      - uses: Swatinem/rust-cache@v2
+      - run: cargo build --release
+      - run: .ci/systems --all target/release/netsplit
 
   reports:
     if: github.event_name == 'schedule'

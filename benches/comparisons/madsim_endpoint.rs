@@ -77,7 +77,7 @@ async fn heart(own: usize, nodes: usize, delivered: Arc<AtomicU64>) {
         .map(address)
         .collect();
     let mut period = interval(PERIOD);
-    for beat in 0_u64.. {
+    for beat in 0..u64::MAX {
         period.tick().await;
         for &peer in &peers {
             endpoint

@@ -3,33 +3,52 @@
 //!
 //! The result includes more than a protocol core. Each node consists of several tasks of an asynchronous runtime that
 //! exchange messages; this project's Raft and raft-rs are state machines driven by their caller.
-//!
-//! This is the newest release. An alpha of the next version (0.10.0-alpha.37) takes nearly twice as long for one write at a
-//! time, the same time for 16, and a fifth less for 256 and more.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::fmt::Debug;
+use std::fmt::{self, Debug};
+use std::io;
 use std::ops::{Bound, Range, RangeBounds};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 
-use openraft::error::{Fatal, RPCError, RaftError, ReplicationClosed, StreamingError};
-use openraft::network::{RPCOption, RaftNetwork, RaftNetworkFactory};
+use futures_util::{Stream, StreamExt};
+use openraft::alias::{EntryOf, LogIdOf, SnapshotMetaOf, SnapshotOf, StoredMembershipOf, VoteOf};
+use openraft::error::{RPCError, ReplicationClosed, StreamingError};
+use openraft::impls::ProgressResponder;
+use openraft::network::RPCOption;
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendResult, SnapshotResponse, VoteRequest, VoteResponse,
 };
-use openraft::storage::{LogFlushed, RaftLogStorage, RaftStateMachine};
+use openraft::storage::{EntryResponder, IOFlushed, RaftLogStorage, RaftStateMachine};
 use openraft::{
-    BasicNode, Config, Entry, EntryPayload, LogId, LogState, OptionalSend, Raft, RaftLogReader,
-    RaftSnapshotBuilder, Snapshot, SnapshotMeta, StorageError, StoredMembership, Vote,
+    BasicNode, Config, EntryPayload, LogState, OptionalSend, RaftLogReader, RaftNetworkFactory,
+    RaftNetworkV2, RaftSnapshotBuilder, ReadPolicy,
 };
 use tokio::runtime::{Builder, Runtime};
 use tokio::task::yield_now;
 
 openraft::declare_raft_types!(
     /// A proposal is a byte string, with an empty response.
-    pub(crate) Types: D = Vec<u8>, R = (), SnapshotData = ()
+    pub(crate) Types: D = Proposal, R = ()
 );
+
+type Raft = openraft::Raft<Types, CountingStateMachine>;
+type Entry = EntryOf<Types>;
+type LogId = LogIdOf<Types>;
+type Snapshot = SnapshotOf<Types, ()>;
+type SnapshotMeta = SnapshotMetaOf<Types>;
+type StoredMembership = StoredMembershipOf<Types>;
+type Vote = VoteOf<Types>;
+
+/// The bytes of a proposal. The guest `openraft` turns on the feature `serde` where the two are built together.
+#[derive(Clone, Debug, serde::Serialize, serde::Deserialize)]
+pub(crate) struct Proposal(Vec<u8>);
+
+impl fmt::Display for Proposal {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(out, "{} bytes", self.0.len())
+    }
+}
 
 /// Number of entries that stay when the log is compacted, which happens every few thousand entries. No node is ever that far
 /// behind, so none needs a snapshot.
@@ -39,7 +58,7 @@ const KEPT: u64 = 2_048;
 pub(crate) struct Cluster {
     runtime: Runtime,
     /// The first node is the leader.
-    nodes: Vec<Raft<Types>>,
+    nodes: Vec<Raft>,
     /// Number of proposals that each node has applied.
     applied: Vec<Arc<AtomicUsize>>,
     /// Size of a proposal in bytes.
@@ -78,8 +97,11 @@ impl Cluster {
         self.runtime.block_on(async {
             let mut responses = Vec::with_capacity(batch);
             for _ in 0..batch {
-                let proposed = self.nodes[0].client_write_ff(vec![7; self.payload]).await;
-                responses.push(proposed.expect("the leader runs"));
+                let (responder, response) = ProgressResponder::complete_only();
+                let proposal = Proposal(vec![7; self.payload]);
+                let proposed = self.nodes[0].client_write_ff(proposal, Some(responder));
+                proposed.await.expect("the leader runs");
+                responses.push(response);
             }
             for response in responses {
                 let response = response.await.expect("every proposal is answered");
@@ -103,7 +125,7 @@ impl Cluster {
 }
 
 /// Starts a node for each counter, and elects the first one.
-async fn start(applied: &[Arc<AtomicUsize>]) -> Vec<Raft<Types>> {
+async fn start(applied: &[Arc<AtomicUsize>]) -> Vec<Raft> {
     let config = Arc::new(Config {
         enable_tick: false,
         max_in_snapshot_log_to_keep: KEPT,
@@ -129,7 +151,11 @@ async fn start(applied: &[Arc<AtomicUsize>]) -> Vec<Raft<Types>> {
         .initialize(members)
         .await
         .expect("there is no leader yet");
-    while nodes[0].ensure_linearizable().await.is_err() {
+    while nodes[0]
+        .ensure_linearizable(ReadPolicy::ReadIndex)
+        .await
+        .is_err()
+    {
         yield_now().await;
     }
     nodes
@@ -137,7 +163,7 @@ async fn start(applied: &[Arc<AtomicUsize>]) -> Vec<Raft<Types>> {
 
 /// All nodes, once they have started.
 #[derive(Clone, Default)]
-struct Network(Arc<OnceLock<Vec<Raft<Types>>>>);
+struct Network(Arc<OnceLock<Vec<Raft>>>);
 
 impl RaftNetworkFactory<Types> for Network {
     type Network = Link;
@@ -152,37 +178,43 @@ impl RaftNetworkFactory<Types> for Network {
 }
 
 /// Connection to a node.
-struct Link(Raft<Types>);
+struct Link(Raft);
 
-type Sent<T> = Result<T, RPCError<u64, BasicNode, RaftError<u64>>>;
+type Sent<T> = Result<T, RPCError<Types>>;
 
-impl RaftNetwork<Types> for Link {
+impl RaftNetworkV2<Types> for Link {
+    type SnapshotData = ();
+
     async fn append_entries(
         &mut self,
         request: AppendEntriesRequest<Types>,
         _: RPCOption,
-    ) -> Sent<AppendEntriesResponse<u64>> {
+    ) -> Sent<AppendResult<Types>> {
         let response = self.0.append_entries(request).await;
         Ok(response.expect("a member takes a message"))
     }
 
-    async fn vote(&mut self, request: VoteRequest<u64>, _: RPCOption) -> Sent<VoteResponse<u64>> {
+    async fn vote(
+        &mut self,
+        request: VoteRequest<Types>,
+        _: RPCOption,
+    ) -> Sent<VoteResponse<Types>> {
         let response = self.0.vote(request).await;
         Ok(response.expect("a member takes a message"))
     }
 
     async fn full_snapshot(
         &mut self,
-        _: Vote<u64>,
-        _: Snapshot<Types>,
+        _: Vote,
+        _: Snapshot,
         _: impl Future<Output = ReplicationClosed> + OptionalSend + 'static,
         _: RPCOption,
-    ) -> Result<SnapshotResponse<u64>, StreamingError<Types, Fatal<u64>>> {
+    ) -> Result<SnapshotResponse<Types>, StreamingError<Types>> {
         unreachable!("no node falls behind, so none needs a snapshot")
     }
 }
 
-type Stored<T> = Result<T, StorageError<u64>>;
+type Stored<T> = io::Result<T>;
 
 /// Log that a writer shares with its readers.
 #[derive(Clone, Default)]
@@ -190,11 +222,11 @@ struct Store(Arc<Mutex<Log>>);
 
 #[derive(Default)]
 struct Log {
-    vote: Option<Vote<u64>>,
+    vote: Option<Vote>,
     /// The last compacted entry.
-    purged: Option<LogId<u64>>,
+    purged: Option<LogId>,
     /// The entries after it.
-    entries: VecDeque<Entry<Types>>,
+    entries: VecDeque<Entry>,
 }
 
 impl Store {
@@ -226,10 +258,14 @@ impl RaftLogReader<Types> for Store {
     async fn try_get_log_entries<R: RangeBounds<u64> + Clone + Debug + OptionalSend>(
         &mut self,
         range: R,
-    ) -> Stored<Vec<Entry<Types>>> {
+    ) -> Stored<Vec<Entry>> {
         let log = self.log();
         let entries = log.entries.range(log.positions(&range));
         Ok(entries.cloned().collect())
+    }
+
+    async fn read_vote(&mut self) -> Stored<Option<Vote>> {
+        Ok(self.log().vote)
     }
 }
 
@@ -249,32 +285,28 @@ impl RaftLogStorage<Types> for Store {
         self.clone()
     }
 
-    async fn save_vote(&mut self, vote: &Vote<u64>) -> Stored<()> {
+    async fn save_vote(&mut self, vote: &Vote) -> Stored<()> {
         self.log().vote = Some(*vote);
         Ok(())
     }
 
-    async fn read_vote(&mut self) -> Stored<Option<Vote<u64>>> {
-        Ok(self.log().vote)
-    }
-
-    async fn append<I>(&mut self, entries: I, flushed: LogFlushed<Types>) -> Stored<()>
+    async fn append<I>(&mut self, entries: I, flushed: IOFlushed<Types>) -> Stored<()>
     where
-        I: IntoIterator<Item = Entry<Types>> + OptionalSend,
+        I: IntoIterator<Item = Entry> + OptionalSend,
     {
         self.log().entries.extend(entries);
-        flushed.log_io_completed(Ok(()));
+        flushed.io_completed(Ok(()));
         Ok(())
     }
 
-    async fn truncate(&mut self, from: LogId<u64>) -> Stored<()> {
+    async fn truncate_after(&mut self, last: Option<LogId>) -> Stored<()> {
         let mut log = self.log();
-        let positions = log.positions(&(from.index..));
+        let positions = log.positions(&(last.map_or(0, |last| last.index + 1)..));
         log.entries.drain(positions);
         Ok(())
     }
 
-    async fn purge(&mut self, until: LogId<u64>) -> Stored<()> {
+    async fn purge(&mut self, until: LogId) -> Stored<()> {
         let mut log = self.log();
         let positions = log.positions(&(..=until.index));
         log.entries.drain(positions);
@@ -287,25 +319,24 @@ impl RaftLogStorage<Types> for Store {
 struct CountingStateMachine {
     applied: Arc<AtomicUsize>,
     /// Last applied entry and membership, which are all that a snapshot contains.
-    last_applied: SnapshotMeta<u64, BasicNode>,
+    last_applied: SnapshotMeta,
 }
 
 impl RaftStateMachine<Types> for CountingStateMachine {
+    type SnapshotData = ();
     type SnapshotBuilder = SnapshotBuilder;
 
-    async fn applied_state(
-        &mut self,
-    ) -> Stored<(Option<LogId<u64>>, StoredMembership<u64, BasicNode>)> {
+    async fn applied_state(&mut self) -> Stored<(Option<LogId>, StoredMembership)> {
         let last_applied = self.last_applied.clone();
         Ok((last_applied.last_log_id, last_applied.last_membership))
     }
 
-    async fn apply<I>(&mut self, entries: I) -> Stored<Vec<()>>
+    async fn apply<S>(&mut self, mut entries: S) -> Stored<()>
     where
-        I: IntoIterator<Item = Entry<Types>> + OptionalSend,
+        S: Stream<Item = Stored<EntryResponder<Types>>> + Unpin + OptionalSend,
     {
-        let mut responses = Vec::new();
-        for Entry { log_id, payload } in entries {
+        while let Some(next) = entries.next().await {
+            let (Entry { log_id, payload }, responder) = next?;
             self.last_applied.last_log_id = Some(log_id);
             match payload {
                 EntryPayload::Blank => {}
@@ -317,40 +348,36 @@ impl RaftStateMachine<Types> for CountingStateMachine {
                         StoredMembership::new(Some(log_id), members);
                 }
             }
-            responses.push(());
+            if let Some(responder) = responder {
+                responder.send(());
+            }
         }
-        Ok(responses)
+        Ok(())
     }
 
     async fn get_snapshot_builder(&mut self) -> SnapshotBuilder {
         SnapshotBuilder(self.last_applied.clone())
     }
 
-    async fn begin_receiving_snapshot(&mut self) -> Stored<Box<()>> {
+    async fn install_snapshot(&mut self, _: &SnapshotMeta, (): ()) -> Stored<()> {
         unreachable!("no node falls behind, so none needs a snapshot")
     }
 
-    async fn install_snapshot(
-        &mut self,
-        _: &SnapshotMeta<u64, BasicNode>,
-        _: Box<()>,
-    ) -> Stored<()> {
-        unreachable!("no node falls behind, so none needs a snapshot")
-    }
-
-    async fn get_current_snapshot(&mut self) -> Stored<Option<Snapshot<Types>>> {
+    async fn get_current_snapshot(&mut self) -> Stored<Option<Snapshot>> {
         Ok(None)
     }
 }
 
 /// Builder of a snapshot.
-struct SnapshotBuilder(SnapshotMeta<u64, BasicNode>);
+struct SnapshotBuilder(SnapshotMeta);
 
 impl RaftSnapshotBuilder<Types> for SnapshotBuilder {
-    async fn build_snapshot(&mut self) -> Stored<Snapshot<Types>> {
+    type SnapshotData = ();
+
+    async fn build_snapshot(&mut self) -> Stored<Snapshot> {
         Ok(Snapshot {
             meta: self.0.clone(),
-            snapshot: Box::new(()),
+            snapshot: (),
         })
     }
 }

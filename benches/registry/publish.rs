@@ -212,7 +212,13 @@ pub(crate) fn batches(clients: u32, round: u64, version: u64, content: u64) -> V
     }
     let mut batches: Vec<(u32, Arc<[BatchItem]>)> = Vec::new();
     for (part, items) in (0..).zip(&items) {
-        batches.extend(items.chunks_exact(BATCH).map(|items| (part, items.into())));
+        batches.extend(
+            items
+                .as_chunks::<BATCH>()
+                .0
+                .iter()
+                .map(|items| (part, items[..].into())),
+        );
     }
     batches.shuffle(&mut random);
     let message = |(call, (part, items)): (u64, (u32, Arc<[BatchItem]>))| {

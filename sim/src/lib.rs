@@ -270,8 +270,15 @@ pub mod modes {
     #[cfg(feature = "modes")]
     pub use crate::shipped::SHIPPED;
     #[cfg(feature = "program")]
-    pub use netsplit_program::{MODE as PROGRAM, SYSTEM};
+    pub use netsplit_program::MODE as PROGRAM;
+    #[cfg(all(feature = "program", not(feature = "modes")))]
+    pub use netsplit_program::SYSTEM;
     pub use netsplit_testbed::modes::read;
+
+    /// The mode `system`, whose files can extend the shipped ones.
+    #[cfg(all(feature = "program", feature = "modes"))]
+    pub static SYSTEM: &dyn crate::AnyMode =
+        &netsplit_program::system_with_files(crate::shipped::systems);
 
     /// The modes of the program `netsplit`: those that ship, and with the feature `program` also `program` and `system`.
     #[cfg(feature = "modes")]

@@ -53,6 +53,8 @@ pub struct Extras<M: Mode> {
     /// recovery asks for no operation of its own: it waits for the open ones, for [`Mode::settled`] and for
     /// [`Mode::final_reads_delay`], and ends when no client has a final request left. Clients must end each operation.
     pub choose_request: Option<ChooseRequest<M::Client, M::Request>>,
+    /// The request that follows a final read at a replica after this response, for a state that takes several, such as a queue.
+    pub follow_up: FollowUp<M::Request, M::Response>,
     /// Whether its processes host programs that a scenario describes. They then see their machine ([`crate::Outbox::host`]), and
     /// the scenario names their roles.
     pub hosts_programs: bool,
@@ -69,6 +71,9 @@ type OptionProblem = (&'static str, String);
 
 /// Returns a request for another key.
 type WithKey<R> = fn(R, kv::Key) -> R;
+
+/// Returns the request that follows one with its response, if one does.
+type FollowUp<R, A> = fn(&R, &A) -> Option<R>;
 
 /// Returns the next request of an idle client, if it has one now. The flag asks for a final read.
 type ChooseRequest<C, R> = fn(&mut C, bool) -> Option<R>;
@@ -99,6 +104,7 @@ impl<M: Mode> Extras<M> {
         message_label: |_| None,
         numbers_from_zero: false,
         choose_request: None,
+        follow_up: |_, _| None,
         hosts_programs: false,
         has_kernel: false,
         damage: None,

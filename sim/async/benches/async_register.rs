@@ -26,8 +26,8 @@ const WRITTEN: u64 = 6;
 
 async fn send(socket: &UdpSocket, message: Message, to: SocketAddr) -> io::Result<()> {
     let mut bytes = [0; 40];
-    for (place, word) in bytes.chunks_exact_mut(8).zip(message) {
-        place.copy_from_slice(&word.to_le_bytes());
+    for (place, word) in bytes.as_chunks_mut().0.iter_mut().zip(message) {
+        *place = word.to_le_bytes();
     }
     socket.send_to(&bytes, to).await.map(drop)
 }

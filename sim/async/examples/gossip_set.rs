@@ -125,7 +125,7 @@ async fn serve(node: Node<Options>) -> io::Result<()> {
                         let found = elements.range([key, 0]..=[key, u64::MAX]).map(|it| it[1]);
                         socket.send_to(&encode("ok", [id].into_iter().chain(found)), from).await?;
                     }
-                    _ => elements.extend(numbers.chunks_exact(2).map(|it| [it[0], it[1]])),
+                    _ => elements.extend(numbers.as_chunks::<2>().0),
                 }
             }
         }

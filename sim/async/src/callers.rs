@@ -69,6 +69,8 @@ fn caller(backtrace: &str, ours: &str) -> Option<String> {
     };
     let of_task = backtrace.lines().take_while(|it| !is_executor(it));
     let places = of_task.filter_map(|it| it.trim().strip_prefix("at "));
+    // The C library has lines where its symbols are installed.
+    let places = places.filter(|it| it.contains(".rs:"));
     let others = places.filter(|it| {
         !it.starts_with("/rustc/") && !it.contains("/rustlib/src/") && !it.starts_with(&ours)
     });

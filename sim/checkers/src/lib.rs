@@ -42,7 +42,7 @@ pub use self::judging::{final_reads, judged, profile, unchecked, usage};
 pub use self::linearization::{BUDGET, linearizable, text_register};
 pub use self::models::acknowledged::AcknowledgedWrites;
 pub use self::models::{
-    bank, counter, echo, eventual_counter, kafka, long_fork, multi_register, mutex, set_full,
-    total_queue, transactions, unique_ids,
+    bank, counter, echo, eventual_counter, kafka, lock, long_fork, multi_register, mutex, set_full,
+    total_queue, transactions, unique_ids, watch,
 };
 pub use self::operation::{Names, Numbers, Operation, Outcome};

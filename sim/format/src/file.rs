@@ -57,6 +57,9 @@ pub struct File {
     #[serde(rename = "mode")]
     #[schemars(with = "ModeName")]
     pub _mode: IgnoredAny,
+    /// In the mode `system`, a file whose keys this one has unless it sets them: a path, or the name of a shipped system.
+    #[schemars(with = "Option<String>")]
+    extends: Option<Spanned<String>>,
     /// Number of servers, named `n1`, `n2` and so on; where a mode has several classes, the number of each.
     #[schemars(with = "Nodes")]
     pub nodes: Spanned<NodesFile>,
@@ -115,6 +118,23 @@ pub struct File {
     /// Bug injected into every server: see `netsplit list MODE`.
     #[schemars(with = "Option<BugName>")]
     pub bug: Option<Spanned<String>>,
+}
+
+impl File {
+    /// Refuses `extends`, which the mode `system` has replaced by now.
+    ///
+    /// # Errors
+    /// If the file has that key.
+    pub fn refuse_extends(&self, source: &Source) -> Result<(), ScenarioError> {
+        self.extends.as_ref().map_or(Ok(()), |it| {
+            let error = ScenarioError::new(
+                source,
+                Some(it.span()),
+                "only the mode `system` has `extends`",
+            );
+            Err(error.help("copy the keys of that file into this one"))
+        })
+    }
 }
 
 /// Network links.

@@ -55,6 +55,14 @@ impl ScenarioError {
         }))
     }
 
+    /// The same error at a position of another text.
+    #[must_use]
+    pub fn moved(mut self, source: &Source, place: Option<Range<usize>>) -> ScenarioError {
+        let other = ScenarioError::new(source, place, "").0;
+        (self.0.source, self.0.place) = (other.source, other.place);
+        self
+    }
+
     /// Marks a warning of settings with which a correct protocol can fail.
     #[must_use]
     pub fn misconfiguration(mut self) -> ScenarioError {

@@ -74,10 +74,14 @@ impl Date {
 
 /// The first and the last moment of a certificate (RFC 5280, section 4.1).
 fn validity(certificate: &der::Document) -> der::Result<Option<[Date; 2]>> {
-    let [signed, _, _] = <[AnyRef; 3]>::from_der(certificate.as_bytes())?;
-    let fields: Vec<AnyRef> = signed.decode_as()?;
+    let parts = Vec::<AnyRef>::from_der(certificate.as_bytes())?;
+    let signed = parts.first().map(|signed| signed.decode_as());
+    let fields: Vec<AnyRef> = signed.transpose()?.unwrap_or_default();
     // The algorithm and the issuer come before it.
     let Some(validity) = fields.iter().filter(|it| it.tag() == Tag::Sequence).nth(2) else {
+        return Ok(None);
+    };
+    let [from, to] = validity.decode_as::<Vec<AnyRef>>()?[..] else {
         return Ok(None);
     };
     let moment = |time: AnyRef| match time.tag() {
@@ -86,7 +90,6 @@ fn validity(certificate: &der::Document) -> der::Result<Option<[Date; 2]>> {
             .decode_as()
             .map(|it: GeneralizedTime| it.to_unix_duration()),
     };
-    let [from, to]: [AnyRef; 2] = validity.decode_as()?;
     Ok(Some(
         [moment(from)?, moment(to)?].map(|it| Date(it.as_secs())),
     ))

@@ -15,7 +15,6 @@ use rustc_hash::FxBuildHasher;
 use toml::de::DeTable;
 
 use crate::identity::Identity;
-use crate::maelstrom::mode::OPERATION;
 use crate::named_files::with_started;
 use crate::text::joined;
 use crate::values::Words;
@@ -73,11 +72,12 @@ fn with_table(source: &Source, (outer, name): (&str, &str), entries: &[String]) 
     }
 }
 
-/// The file with the only `mix` that there is, if it has none.
-pub(crate) fn with_mix(source: &Source) -> Source {
+/// The file with a `mix` of these operations, if it has none.
+pub(crate) fn with_mix(source: &Source, operations: &[&str]) -> Source {
+    let weights = Vec::from_iter(operations.iter().map(|name| format!("{name} = 1")));
     match place(source, &["workload", "mix"]) {
         Some(_) => source.clone(),
-        None => with_table(source, ("workload", "mix"), &[format!("{OPERATION} = 1")]),
+        None => with_table(source, ("workload", "mix"), &weights),
     }
 }
 
@@ -235,14 +235,14 @@ mod tests {
             "workload = { clients = 1 }\n[[fault]]\nat = 1",
             "workload.clients = 1\n[[fault]]\nat = 1",
         ] {
-            let changed = with_mix(&Source::new("a.toml", text));
+            let changed = with_mix(&Source::new("a.toml", text), &["op"]);
             assert!(
-                place(&changed, &["workload", "mix", OPERATION]).is_some(),
+                place(&changed, &["workload", "mix", "op"]).is_some(),
                 "{text}"
             );
             let line = |text: &str| text.lines().position(|it| it == "[[fault]]");
             assert_eq!(line(&changed.text), line(text));
-            assert_eq!(with_mix(&changed).text, changed.text);
+            assert_eq!(with_mix(&changed, &["op"]).text, changed.text);
         }
     }
 }

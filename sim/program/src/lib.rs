@@ -51,7 +51,15 @@ pub use netsplit_supervisor::{keep_traps, remove_directories_before_exit};
 pub static MODE: &dyn AnyMode = &maelstrom::any_mode::Programs;
 
 /// The mode `system`.
-pub static SYSTEM: &dyn AnyMode = &system::Systems(None);
+pub static SYSTEM: &dyn AnyMode = &system_with_files(Vec::new);
+
+/// The same, with scenarios that a file can extend by their names.
+pub const fn system_with_files(built_in: fn() -> Vec<Source>) -> impl AnyMode {
+    system::Systems {
+        drivers: None,
+        built_in,
+    }
+}
 
 pub use clients::driver;
 

@@ -298,6 +298,8 @@ mod tests {
     fn top_has_the_keys_of_the_schema() {
         let schema = modes::schema::of(&[]);
         let keys = schema["properties"].as_object().unwrap().keys();
+        // A file has the keys of its base before a setting changes it.
+        let keys = keys.filter(|key| *key != "extends");
         let (mut keys, mut top) = (Vec::from_iter(keys.map(String::as_str)), TOP);
         keys.sort_unstable();
         top.sort_unstable();

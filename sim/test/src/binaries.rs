@@ -103,6 +103,10 @@ pub(crate) fn options(class: &Table, mode: &TestMode) -> Table {
         ("guarantees".to_owned(), guarantees.into()),
         ("workload".to_owned(), chosen.workload.into()),
         (
+            "consistency_models".to_owned(),
+            chosen.consistency_models.into(),
+        ),
+        (
             "convergence".to_owned(),
             format!("{}ms", chosen.convergence_ms).into(),
         ),

@@ -137,11 +137,20 @@ impl Clients {
                 asked = own;
             }
             let server = named.map_or_else(|| servers[asked].clone(), |it| hosts().name(it));
-            match timeout(patience, self.ask(server, call))
+            let outcome = timeout(patience, self.ask(server, call))
                 .await
                 .ok()
-                .flatten()
-            {
+                .flatten();
+            let (place, ended) = (
+                me.number() as usize - 1,
+                outcome.as_ref().unwrap_or(&Outcome::Unknown),
+            );
+            TestRun::current()
+                .borrow_mut()
+                .calls
+                .0
+                .learn(place, call, ended);
+            match outcome {
                 Some(Outcome::Ok(response)) => operation.ok(response),
                 // A `cas` that has not written says nothing against its server.
                 Some(_) if call.is_cas() => operation.failed(),

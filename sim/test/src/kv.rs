@@ -49,7 +49,6 @@ impl KvClients {
                 Response::Found {
                     value: found.map(|it| it.name).into(),
                     bytes: found.map_or(0, |it| it.bytes),
-                    events: Vec::new(),
                 }
             }
             (Request::Put(key, new), _) => {

@@ -4,7 +4,7 @@ use std::pin::Pin;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use netsplit::Span;
+use netsplit::{Span, SpanRange};
 use netsplit_async::{Async, AsyncProcess};
 use netsplit_testbed::generate::{Overrides, Pace, ScenarioGenerator};
 use netsplit_testbed::run::{Measures, Runnable, measure_pace};
@@ -52,6 +52,7 @@ pub(crate) struct Plan {
     /// The name of their workload; empty for keys with values.
     pub(crate) workload: String,
     pub(crate) guarantees: Option<Vec<String>>,
+    pub(crate) consistency_models: Vec<String>,
     pub(crate) convergence: Option<Duration>,
     pub(crate) reported: Reported,
     pub(crate) membership: Option<Duration>,
@@ -75,6 +76,33 @@ pub(crate) fn apply(document: &mut Document, mut keys: Table) {
         }
     }
     merge(&mut document.0, keys);
+}
+
+/// Moves what a generated scenario starts into the fault phase of the settings, in proportion, if that is shorter.
+fn fit_starts(document: &mut Document, settings: &Table) {
+    let duration = |keys: &Table| keys.get("duration")?.as_str()?.parse::<Span>().ok();
+    let durations = duration(&document.0).zip(duration(settings));
+    let Some((drawn, wanted)) = durations.filter(|(drawn, wanted)| wanted < drawn) else {
+        return;
+    };
+    let fitted = |at: Span| {
+        let nanos = u128::from(at.as_nanos()) * u128::from(wanted.as_nanos());
+        Span::nanos((nanos / u128::from(drawn.as_nanos())) as u64)
+    };
+    for list in ["fault", "step", "load"] {
+        let entries = document.0.get_mut(list).and_then(Value::as_array_mut);
+        for at in entries
+            .into_iter()
+            .flatten()
+            .filter_map(|entry| entry.get_mut("at"))
+        {
+            if let Some(range) = at.as_str().and_then(|text| text.parse::<SpanRange>().ok()) {
+                *at = SpanRange::new(fitted(range.min), fitted(range.max))
+                    .to_string()
+                    .into();
+            }
+        }
+    }
 }
 
 impl Plan {
@@ -182,6 +210,7 @@ impl TestMode {
             is_scripted: self.plan.body.is_some(),
             workload: self.plan.workload.clone(),
             guarantees: self.plan.guarantees(),
+            consistency_models: self.plan.consistency_models.clone(),
             convergence_ms: self.plan.convergence.unwrap_or(CONVERGENCE).as_millis() as u64,
         }
     }
@@ -368,11 +397,13 @@ impl AnyMode for TestMode {
         let generator = match system {
             Some(system) => system.generator(seed, overrides)?,
             None => {
+                let has_leases = self.service_options().workload().has_leases;
                 let clients = plan.clients.as_ref();
                 let operations =
                     clients.map_or(vec!["get"], |it| it.operations(&self.service_options()));
                 ScenarioGenerator::new(self.vocabulary().apply(self.info()), seed, overrides)
                     .with_system(plan.nodes().to_string(), &operations)
+                    .with_leases(has_leases.then_some(Limits::default().lease))
             }
         };
         let generator = generator
@@ -380,6 +411,7 @@ impl AnyMode for TestMode {
             .paced(self.pace());
         Ok(generator.edited(move |document| {
             document.set(&["options"], None);
+            fit_starts(document, &plan.settings.0);
             apply(document, plan.settings.0.clone());
         }))
     }

@@ -35,7 +35,7 @@ pub(crate) struct TestRun {
     pub(crate) orders: Orders,
     pub(crate) reports: Reports,
     pub(crate) changes_of_roles: u64,
-    calls: (Calls, Stream),
+    pub(crate) calls: (Calls, Stream),
     /// If its performance is measured.
     pub(crate) observers: Option<Observers>,
 }
@@ -116,6 +116,7 @@ pub(crate) struct Options {
     pub(crate) is_scripted: bool,
     pub(crate) workload: String,
     pub(crate) guarantees: Vec<String>,
+    pub(crate) consistency_models: Vec<String>,
     /// Time from the recovery to the final reads, if reads may be stale.
     pub(crate) convergence_ms: u64,
 }
@@ -127,6 +128,10 @@ impl Choice for Options {
 
     fn guarantees(&self) -> Vec<&str> {
         self.guarantees.iter().map(String::as_str).collect()
+    }
+
+    fn consistency_models(&self) -> Vec<String> {
+        self.consistency_models.clone()
     }
 }
 
@@ -151,6 +156,7 @@ impl Service for Planned {
         has_clients: |options| {
             options.has_clients || options.is_scripted || options.classes.is_empty()
         },
+        follow_up: Request::follow_up,
         ..Extras::DEFAULT
     };
 
@@ -202,7 +208,6 @@ impl Service for Planned {
             operation.ok(Response::Found {
                 value: None::<u64>.into(),
                 bytes: 0,
-                events: Vec::new(),
             });
         }
     }

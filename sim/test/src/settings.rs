@@ -3,7 +3,7 @@
 use netsplit_testbed::faults::{self, PACKET_FAULTS};
 use netsplit_testbed::performance::PerformanceBounds;
 use netsplit_workloads::calls::GUARANTEES;
-use netsplit_workloads::find_generated;
+use netsplit_workloads::{CheckOptions, Workload, find_generated};
 
 use crate::clients::Clients;
 use crate::plan::Plan;
@@ -81,9 +81,24 @@ impl Plan {
                 "`guarantees` and `converges_within` need clients: call `kv_clients`".to_owned(),
             );
         }
+        if !self.consistency_models.is_empty()
+            && !find_generated(&self.workload).is_ok_and(Workload::has_transactions)
+        {
+            return Err(
+                "`consistency_models` needs the `workload` list-append or rw-register".to_owned(),
+            );
+        }
         if !self.workload.is_empty() {
             let workload =
                 find_generated(&self.workload).map_err(|why| format!("`workload`: {why}"))?;
+            let mut rules = CheckOptions::default();
+            rules
+                .consistency_models
+                .clone_from(&self.consistency_models);
+            workload
+                .validate(&rules)
+                .map_err(|why| format!("`consistency_models`: {why}"))?;
+            let workload = workload.outside_maelstrom();
             return match (&self.guarantees, self.convergence) {
                 (Some(_), _) => Err(format!(
                     "`guarantees` is for `kv_clients`: `{workload}` has its own"

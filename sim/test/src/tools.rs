@@ -96,7 +96,7 @@ fn build(own: &Path, test: &str) -> Result<PathBuf, String> {
     let (cargo, package) = (env::var_os("CARGO").zip(env::var_os("CARGO_PKG_NAME")))
         .ok_or_else(|| by_hand("cargo has not started this test".to_owned()))?;
     note("netsplit: building the test with the tools, which takes long only the first time");
-    // Cargo keeps a test as `PROFILE/deps/TARGET-HASH`.
+    // Cargo keeps a test as `PROFILE/build/PACKAGE/HASH/out/TARGET-HASH`.
     let target = |program: &Path| {
         Some(
             program
@@ -109,7 +109,7 @@ fn build(own: &Path, test: &str) -> Result<PathBuf, String> {
     };
     let profile = own
         .ancestors()
-        .nth(2)
+        .nth(5)
         .and_then(Path::file_name)
         .filter(|it| *it != "debug");
     let output = Command::new(cargo)

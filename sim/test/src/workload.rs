@@ -64,7 +64,7 @@ impl Answer {
 }
 
 impl Sim {
-    /// Adds clients of a workload, such as `g-set`, `pn-counter`, `unique-ids` or `list-append`, whose checker then judges each run.
+    /// Adds clients of a workload, such as `g-set`, `bank`, `queue`, `lock` or `list-append`, whose checker then judges each run.
     /// `ask` takes the name of a server of the first class.
     pub fn workload<F, E>(
         mut self,
@@ -79,6 +79,12 @@ impl Sim {
             let future = ask(server, op);
             Box::pin(async { future.await.ok() })
         })));
+        self
+    }
+
+    /// The consistency models that the transactions of its workload satisfy, by Elle's names. Default: `strict-serializable`.
+    pub fn consistency_models(mut self, names: &[&str]) -> Sim {
+        self.plan.consistency_models = names.iter().map(ToString::to_string).collect();
         self
     }
 }

@@ -95,6 +95,44 @@ mod failing {
 
     #[test]
     #[ignore = "fails"]
+    fn keys_fork() {
+        crate::workloads::servers(2, "long-fork")
+            .without_crashes()
+            .sweep(16);
+    }
+
+    #[test]
+    #[ignore = "fails"]
+    fn logs_stay_apart() {
+        crate::workloads::servers(2, "kafka")
+            .without_crashes()
+            .sweep(16);
+    }
+
+    #[test]
+    #[ignore = "fails"]
+    fn revisions_differ() {
+        crate::workloads::servers(2, "watch")
+            .without_crashes()
+            .sweep(16);
+    }
+
+    #[test]
+    #[ignore = "fails"]
+    fn queue_is_in_memory() {
+        crate::workloads::servers(1, "queue").sweep(16);
+    }
+
+    #[test]
+    #[ignore = "fails"]
+    fn lock_is_given_to_all() {
+        crate::workloads::servers(1, "lock")
+            .without_crashes()
+            .sweep(16);
+    }
+
+    #[test]
+    #[ignore = "fails"]
     fn unknown_node() {
         cluster(true).test(async |sim| drop(sim.kill("n4")));
     }
@@ -258,6 +296,11 @@ fn other_failures_are_explained() {
         ("members_never_die", &["dead_detected", "shrunk from"]),
         ("repair_comes_too_late", &["replicas_agree at "]),
         ("sets_stay_apart", &["g-set at", "final read"]),
+        ("keys_fork", &["long-fork: expected", "shrunk from"]),
+        ("logs_stay_apart", &["kafka at "]),
+        ("revisions_differ", &["watch at "]),
+        ("queue_is_in_memory", &["lost: expected"]),
+        ("lock_is_given_to_all", &["two-holders"]),
         ("unknown_node", &["n4", "failures.rs"]),
         ("endless", &["has not ended within 600s"]),
         (

@@ -14,3 +14,4 @@ mod store;
 #[cfg(feature = "tools")]
 mod tools;
 mod tutorial;
+mod workloads;

@@ -53,6 +53,11 @@ fn call_that_is_wrong_or_has_no_effect_is_refused() {
 }
 
 #[test]
+fn generated_faults_fit_into_a_short_duration() {
+    with_clients(cluster(true).settings("duration = '1s'")).sweep(32);
+}
+
+#[test]
 fn sweep_runs_its_seeds_and_needs_evidence() {
     // The servers listen only when the fault phase is over.
     let slow = || {

@@ -1,7 +1,7 @@
 //! The random operations of a run. All clients share one generator, since elements and values are unique in a run.
 
-use netsplit::OpArgs;
-use netsplit_histories::Op;
+use netsplit::{OpArgs, SortedMap, Span};
+use netsplit_histories::{Datum, Op};
 
 use crate::{Keys, Workload};
 
@@ -25,6 +25,8 @@ pub struct Limits {
     pub max_txn_length: u32,
     /// The number of writes after which a new key takes the place of such a key.
     pub max_writes_per_key: u32,
+    /// The lease for which clients take a lock.
+    pub lease: Span,
 }
 
 impl Default for Limits {
@@ -35,6 +37,7 @@ impl Default for Limits {
             key_count: 10,
             max_txn_length: 4,
             max_writes_per_key: 16,
+            lease: Span::secs(2),
         }
     }
 }
@@ -64,6 +67,8 @@ pub struct Generator {
     /// The next new key, and the next new value.
     fresh_key: u64,
     fresh_value: u64,
+    /// What each client remembers of each key.
+    memory: SortedMap<(usize, Option<u64>), i64>,
 }
 
 impl Generator {
@@ -83,6 +88,7 @@ impl Generator {
             keys: (0..count.max(1)).map(key).collect(),
             fresh_key: count.max(1),
             fresh_value: 0,
+            memory: SortedMap::new(),
         }
     }
 
@@ -117,6 +123,28 @@ impl Generator {
         self.turn(client, args.into(), draws).op(f)
     }
 
+    /// The operation that a client does when the world asks it for one. A holder of a lease chooses its own.
+    pub(crate) fn asked(
+        &mut self,
+        f: &str,
+        args: OpArgs,
+        client: usize,
+        draws: &mut dyn FnMut() -> u64,
+    ) -> Option<Op> {
+        let own = self.workload.choose.filter(|_| self.workload.has_leases);
+        let mut turn = self.turn(client, Some(args), draws);
+        let f = own.map_or(f, |choose| choose(&mut turn));
+        turn.op(f)
+    }
+
+    /// Takes the end of an operation of a client, with its result if it was done.
+    pub fn learn(&mut self, client: usize, op: &Op, result: Option<&Datum>) {
+        if let Some(remember) = self.workload.operation(op.f).and_then(|it| it.remember) {
+            let number = remember(result, self.memory.remove(&(client, op.key)));
+            self.memory.extend(number.map(|it| ((client, op.key), it)));
+        }
+    }
+
     /// Notes that the outcome of a write is unknown.
     pub fn note_unknown(&mut self, op: &Op) {
         if let Some(key) = self.keys.iter_mut().find(|it| Some(it.name) == op.key) {
@@ -127,9 +155,16 @@ impl Generator {
     fn turn<'t>(
         &'t mut self,
         client: usize,
-        given: Option<OpArgs>,
+        mut given: Option<OpArgs>,
         draws: &'t mut dyn FnMut() -> u64,
     ) -> Turn<'t> {
+        // A holder stays with its key.
+        if let Some(given) = given.as_mut().filter(|_| self.workload.has_leases)
+            && let Some(((_, Some(held)), _)) =
+                self.memory.range((client, None)..(client + 1, None)).next()
+        {
+            given.key.0 = *held as u32;
+        }
         Turn {
             generator: self,
             client,
@@ -191,13 +226,33 @@ impl Turn<'_> {
     /// A value that the run has not had yet.
     pub(crate) fn fresh(&mut self) -> u64 {
         let is_first = !std::mem::replace(&mut self.has_used_value, true);
-        let own = self.generator.fresh_value;
-        self.generator.fresh_value += 1;
+        let own = self.count();
         match self.given {
             Some(given) if is_first => given.value.name,
             Some(_) => ABOVE_GIVEN + own,
             None => own,
         }
+    }
+
+    /// The next number from 0 on.
+    pub(crate) fn count(&mut self) -> u64 {
+        self.generator.fresh_value += 1;
+        self.generator.fresh_value - 1
+    }
+
+    /// The number that [`Turn::count`] gives next.
+    pub(crate) fn counted(&self) -> u64 {
+        self.generator.fresh_value
+    }
+
+    /// What the client remembers of its key.
+    pub(crate) fn remembered(&self) -> Option<i64> {
+        let key = self.given.map(|it| it.key.0.into());
+        self.generator.memory.get(&(self.client, key)).copied()
+    }
+
+    pub(crate) fn lease_ms(&self) -> u64 {
+        self.generator.limits.lease.as_nanos() / 1_000_000
     }
 
     /// Whether the client reads its independent key now. The first half of a group reads, and the other half writes. In an incomplete

@@ -70,7 +70,7 @@ fn viewed<'a, P: Protocol>(
         let ended = view(operation.request, operation.response())?;
         let is_write = (workload.operation(ended.op.f)).is_some_and(|it| it.kind == OpKind::Write);
         let (kind, value) = match (&operation.outcome, &ended.outcome) {
-            (Outcome::Ok(_), Outcome::Ok(value)) => ("ok", Some(*value).filter(|_| !is_write)),
+            (Outcome::Ok(_), Outcome::Ok(value)) => ("ok", (!is_write).then_some(*value)),
             (Outcome::Failed, _) | (Outcome::Ok(_), Outcome::Failed) => ("fail", None),
             _ => ("info", None),
         };

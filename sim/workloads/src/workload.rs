@@ -25,6 +25,12 @@ pub struct Workload {
     pub(crate) choose: Option<fn(&mut Turn<'_>) -> &'static str>,
     /// The operations with which a run ends, at every server, once the replicas have had time to converge.
     pub(crate) final_reads: &'static [&'static str],
+    /// The value of these operations, unless it is nil.
+    pub(crate) final_value: Option<i64>,
+    /// Whether its clients hold leases. What a client holds then decides its next operation, and sweeps pause clients.
+    pub has_leases: bool,
+    /// The workload that real servers and tests get in its place, since its own clients are Maelstrom's.
+    pub(crate) plain: Option<&'static Workload>,
     /// The flags of `netsplit check` that apply to it, besides `--budget`.
     pub flags: &'static [&'static str],
     /// Converts the operations of a history, and calls the checker.
@@ -61,7 +67,13 @@ pub struct Operation {
     request: fn(&Datum) -> Vec<(&'static str, Datum)>,
     /// Whether it returns a collection. One of two elements is then no pair of a key and a value.
     pub(crate) returns_elements: bool,
+    pub(crate) remember: Option<Remember>,
+    /// From the result of a final read, the value of a further one.
+    follow_up: fn(&Datum) -> Option<Datum>,
 }
+
+/// What a client knows of a key after an operation, from the result if there is one, and from what it knew before.
+type Remember = fn(Option<&Datum>, Option<i64>) -> Option<i64>;
 
 /// The result of an operation, as a reply has it.
 #[derive(Clone, Copy, Debug)]
@@ -90,6 +102,9 @@ impl Workload {
             keys: Keys::Optional,
             choose: None,
             final_reads: &[],
+            final_value: None,
+            has_leases: false,
+            plain: None,
             flags: &[],
             check,
         }
@@ -119,13 +134,29 @@ impl Workload {
     /// The reads of a key with which a run ends.
     pub fn final_reads(&self, key: Option<u64>) -> Vec<Op> {
         let key = key.filter(|_| self.keys != Keys::InValue);
-        let value = Datum::Nil;
+        let value = Datum::from(self.final_value);
         let read = |&f| Op {
             f,
             key,
             value: value.clone(),
         };
         self.final_reads.iter().map(read).collect()
+    }
+
+    /// The final read that follows one with this result, until a queue is empty or a log is read to its end.
+    pub fn follow_up(&self, read: &Op, result: &Datum) -> Option<Op> {
+        let value = (self.operation(read.f)?.follow_up)(result)?;
+        Some(Op { value, ..*read })
+    }
+
+    /// The workload that real servers and tests get for this name.
+    pub fn outside_maelstrom(&'static self) -> &'static Workload {
+        self.plain.unwrap_or(self)
+    }
+
+    /// Whether it takes consistency models.
+    pub fn has_transactions(&self) -> bool {
+        self.flags.contains(&"--consistency-models")
     }
 
     /// Whether a run ends with reads at every server.
@@ -154,6 +185,8 @@ impl Operation {
                 _ => vec![("value", value.clone())],
             },
             returns_elements: false,
+            remember: None,
+            follow_up: |_| None,
         }
     }
 
@@ -193,6 +226,18 @@ impl Operation {
     /// Says that its result is a collection.
     pub(crate) const fn of_elements(mut self) -> Operation {
         self.returns_elements = true;
+        self
+    }
+
+    /// Lets its client remember a number for its key, such as a token or an offset.
+    pub(crate) const fn remembering(mut self, remember: Remember) -> Operation {
+        self.remember = Some(remember);
+        self
+    }
+
+    /// Makes it a final read that is repeated for as long as its result gives the value of another.
+    pub(crate) const fn followed_by(mut self, value: fn(&Datum) -> Option<Datum>) -> Operation {
+        self.follow_up = value;
         self
     }
 
@@ -253,6 +298,25 @@ impl Reply {
         },
         ..Reply::ANY
     };
+
+    /// A part of a log, in the field `value`: each value behind its offset or revision.
+    pub const ENTRIES: Reply = Reply {
+        expected: "a list of pairs of integers: a position and a value",
+        read: |_, result| {
+            let is_entry = |it: &Datum| matches!(it.elements(), [Datum::Int(_), Datum::Int(0..)]);
+            match &result {
+                Datum::Nil => Some(Datum::List(Vec::new())),
+                Datum::List(all) if all.iter().all(is_entry) => Some(result),
+                _ => None,
+            }
+        },
+        ..Reply::ANY
+    };
+
+    /// The position of the last of such [`Reply::ENTRIES`].
+    pub(crate) fn last_position(entries: &Datum) -> Option<i64> {
+        entries.elements().last()?.elements().first()?.int()
+    }
 
     /// The same result in another field.
     pub(crate) const fn in_field(self, field: &'static str) -> Reply {

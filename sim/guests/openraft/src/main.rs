@@ -6,17 +6,19 @@
 //! cargo run --profile bench -p netsplit-openraft -- replay sim/guests/openraft/scenarios/crashes.toml --seed 3 --trace
 //! ```
 //!
-//! The default profile has openraft's debug assertions. One of them fails in `snapshot_within_log`, and in a few other runs with snapshots.
+//! The default profile has openraft's debug assertions.
 //!
-//! Another release is built after a change of `Cargo.lock`, here 0.10.0-alpha.24. Older interfaces have features: `alpha_29`,
-//! `alpha_28` for releases 25 to 28, and `alpha_24`.
+//! Another release is built after a change of `Cargo.lock`, here 0.10.0-alpha.24. Older interfaces have features: `alpha_37` for
+//! releases 30 to 37, `alpha_29`, `alpha_28` for releases 25 to 28, and `alpha_24`.
 //!
 //! ```text
-//! cargo update openraft@0.10.0-alpha.37 --precise 0.10.0-alpha.24
+//! cargo update openraft --precise 0.10.0-alpha.24
 //! cargo run --profile bench -p netsplit-openraft --features alpha_24 -- run sim/guests/openraft/scenarios/quorum.toml
 //! git checkout Cargo.lock
 //! ```
 
+#[cfg(not(feature = "alpha_37"))]
+mod append;
 mod client;
 mod convergence;
 mod invariants;
@@ -54,7 +56,7 @@ macro_rules! scenarios {
 
 /// Embedded scenarios.
 fn scenarios() -> Vec<Source> {
-    let mut all = scenarios![
+    scenarios![
         "crashes.toml",
         "empty_log.toml",
         "late_reports.toml",
@@ -68,16 +70,13 @@ fn scenarios() -> Vec<Source> {
         "short_timeout.toml",
         "skips_recovery.toml",
         "slow_link.toml",
+        "snapshot_within_log.toml",
         "snapshots.toml",
         "stale_members.toml",
         "transfers.toml",
         "transfers_in_recovery.toml",
         "voters.toml",
-    ];
-    if cfg!(debug_assertions) {
-        all.extend(scenarios!["snapshot_within_log.toml"]);
-    }
-    all
+    ]
 }
 
 fn main() -> ExitCode {

@@ -6,8 +6,7 @@ use netsplit_async::time::timeout;
 use openraft::error::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::RPCOption;
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, TransferLeaderRequest,
-    VoteRequest, VoteResponse,
+    AppendEntriesRequest, SnapshotResponse, TransferLeaderRequest, VoteRequest, VoteResponse,
 };
 use openraft::{BasicNode, RaftNetworkFactory, RaftNetworkV2};
 use serde::de::DeserializeOwned;
@@ -15,7 +14,7 @@ use serde::de::DeserializeOwned;
 use crate::message::{Connection, Request};
 #[cfg(not(feature = "alpha_28"))]
 use crate::store::Store;
-use crate::types::{Snapshot, TransferResponse, Types, Vote};
+use crate::types::{AppendResponse, SentAppendResponse, Snapshot, TransferResponse, Types, Vote};
 
 /// Opens connections to other servers.
 pub(crate) struct Network;
@@ -63,8 +62,9 @@ impl RaftNetworkV2<Types> for Connection {
         &mut self,
         rpc: AppendEntriesRequest<Types>,
         option: RPCOption,
-    ) -> Result<AppendEntriesResponse<Types>, RPCError<Types>> {
-        self.rpc(Request::Append(rpc), &option).await
+    ) -> Result<AppendResponse, RPCError<Types>> {
+        let sent: SentAppendResponse = self.rpc(Request::Append(rpc), &option).await?;
+        Ok(sent.into())
     }
 
     async fn vote(

@@ -16,7 +16,7 @@ pub(crate) struct Options {
     pub(crate) catch_up_entries: u64,
     /// Whether a server first asks whether it would be elected. Default false, as in the crate.
     pub(crate) pre_vote: bool,
-    /// Whether a leader that restarts goes on without an election, as the crate does unless it is told otherwise. Default false.
+    /// Whether a leader that restarts restores its leadership, as the crate does unless it is told otherwise. Default false.
     pub(crate) leader_restore: bool,
     /// Injected bug of the adapter: reads do not wait until a restarted server has applied what it had before. With `leader_restore`
     /// they can be stale. Default false.

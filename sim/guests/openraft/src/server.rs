@@ -22,7 +22,7 @@ use crate::options::Options;
 use crate::replica::Replica;
 use crate::state_machine::{Raft, StateMachine};
 use crate::store::Command;
-use crate::types::{Snapshot, Types};
+use crate::types::{SentAppendResponse, Snapshot, Types};
 
 /// Serves until storage fails: a restart reads what is on disk.
 pub(crate) async fn serve(node: Node<Options>) -> io::Result<()> {
@@ -53,9 +53,10 @@ pub(crate) async fn serve(node: Node<Options>) -> io::Result<()> {
         );
         refused(error)
     };
-    let raft = Raft::new(me, config, Network, log.clone(), machine.clone())
-        .await
-        .map_err(fatal)?;
+    let raft = Raft::new(me, config, Network, log.clone(), machine.clone()).await;
+    #[cfg(not(feature = "alpha_37"))]
+    let raft = raft.map_err(|error| error.into_fatal().expect("the options are valid"));
+    let raft = raft.map_err(fatal)?;
     expose(Replica::new(&raft, log.clone(), machine.clone()));
     let listener = TcpListener::bind(("0.0.0.0", PORT)).await?;
     if !raft.is_initialized().await.map_err(fatal)? {
@@ -108,8 +109,8 @@ async fn serve_connection(
         let stream = &mut stream;
         match receive(stream).await? {
             Request::Append(request) => {
-                let response = raft.append_entries(request).await;
-                send(stream, &response.map_err(refused)?).await?;
+                let response = raft.append_entries(request).await.map_err(refused)?;
+                send(stream, &SentAppendResponse::from(response)).await?;
             }
             Request::Vote(request) => {
                 send(stream, &raft.vote(request).await.map_err(refused)?).await?;

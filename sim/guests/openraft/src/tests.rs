@@ -7,28 +7,18 @@ use netsplit_sim::run::{Run, Runnable, Summary, Verdict};
 
 use crate::mode::OpenRaft;
 
-/// Whether a run ends at the debug assertion that `snapshot_within_log` shows. Any run with snapshots can.
-fn fails_known_assertion(run: &Run) -> bool {
-    matches!(&run.violations[..], [only] if only.evidence.contains("panicked: expect submitted:"))
-}
-
 /// The seeds with an unexpected result.
 fn failing(scenario: &dyn Runnable) -> Vec<u64> {
     let mut runs: Vec<Run> = Vec::new();
-    let seeds = scenario.seeds();
-    let may_skip = |run: &Run| {
-        scenario.violated().is_empty() && run.seed == seeds.start && run.seed + 1 < seeds.end
-    };
     let all = scenario
         .seeds()
         .map(|seed| scenario.run(seed, Backend::Default));
-    let judged = all.skip_while(|run| may_skip(run) && fails_known_assertion(run));
     let wanted = if scenario.violated().is_empty() {
         1
     } else {
         usize::MAX
     };
-    let is_as_expected = judged.take(wanted).any(|run| {
+    let is_as_expected = all.take(wanted).any(|run| {
         runs.push(run);
         Summary::of(scenario, &runs, true).verdict == Verdict::Holds
     });

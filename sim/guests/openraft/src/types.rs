@@ -31,3 +31,10 @@ pub(crate) type Snapshot = openraft::alias::SnapshotOf<Types, Store>;
 pub(crate) type TransferResponse = ();
 #[cfg(not(feature = "alpha_24"))]
 pub(crate) type TransferResponse = openraft::raft::TransferLeaderResponse<Types>;
+
+#[cfg(not(feature = "alpha_37"))]
+pub(crate) use crate::append::{AppendResponse, SentAppendResponse};
+#[cfg(feature = "alpha_37")]
+pub(crate) type AppendResponse = openraft::raft::AppendEntriesResponse<Types>;
+#[cfg(feature = "alpha_37")]
+pub(crate) type SentAppendResponse = AppendResponse;

@@ -101,8 +101,8 @@ async fn main() -> Result<(), Box<dyn Error>> {
     let replica = Arc::new(Replica::open(arguments.data, arguments.bug).await?);
     let quorum = Arc::new(Quorum::new(arguments.replicas)?);
     let router = Router::new()
-        .route("/kv/:key", get(read).put(write).with_state(quorum))
-        .route("/replica/:key", get(load).put(store).with_state(replica));
+        .route("/kv/{key}", get(read).put(write).with_state(quorum))
+        .route("/replica/{key}", get(load).put(store).with_state(replica));
     let mut terminated = signal(SignalKind::terminate())?;
     let listener = TcpListener::bind(&arguments.listen).await?;
     eprintln!("listening on {}", listener.local_addr()?);

@@ -2,7 +2,7 @@
 // A correct broadcast node whose output shows every source of chance in Node.js: timers, two clocks, two generators of random
 // numbers, and work that a pool of threads finishes in any order. Its maps keep the order of insertion, so that of the pool shows.
 "use strict";
-const randomBytes = require("util").promisify(require("crypto").randomBytes);
+const randomBytes = require("node:util").promisify(require("node:crypto").randomBytes);
 
 let name = "";
 const values = new Set();

@@ -159,5 +159,8 @@ impl Client for Driven {
 pub fn system_with(
     drivers: impl Fn(DriverStart) -> Box<dyn Driver> + Send + Sync + 'static,
 ) -> impl AnyMode + Send {
-    Systems(Some(Arc::new(drivers)))
+    Systems {
+        drivers: Some(Arc::new(drivers)),
+        built_in: Vec::new,
+    }
 }

@@ -7,9 +7,11 @@ use httparse::Status;
 use minijinja::Value;
 use minijinja::value::{Serde, ValueKind};
 use netsplit_histories::Op;
+use netsplit_supervisor::ConnectionId;
 use netsplit_testbed::scenario::ScenarioError;
 
-use super::requests::{Ending, Filling, Reading, Requests};
+use super::requests::{Ending, Filling, Reading, Requests, STREAM};
+use super::streams::Streams;
 use super::table::{Key, Kind, Table};
 use super::tcp::locate;
 use super::{Answer, Call, Client, Input, Io, Protocol, Tcp};
@@ -22,6 +24,9 @@ const MOST_HEADERS: usize = 128;
 pub(super) struct Http {
     tcp: Tcp,
     requests: Requests,
+    streams: Streams,
+    /// The bodies of its streams.
+    bodies: BTreeMap<ConnectionId, Body>,
     /// The first line of the last request.
     line: Line,
 }
@@ -35,12 +40,15 @@ impl Protocol for Http {
     const REQUEST_KEYS: Option<&'static [Key]> = Some(&[
         Key::new("headers", Kind::Texts, "Headers for HTTP."),
         Key::new("body", Kind::Text, "Body for HTTP."),
+        STREAM,
     ]);
 
     fn read(table: &Table<'_>) -> Result<Http, ScenarioError> {
         Ok(Http {
             tcp: Tcp::new(table.get("http")),
             requests: Requests::read(table, &Response::default().variables())?,
+            streams: Streams::default(),
+            bodies: BTreeMap::new(),
             line: Line::default(),
         })
     }
@@ -48,26 +56,119 @@ impl Protocol for Http {
 
 impl Client for Http {
     fn invoke(&mut self, _: &Op, io: &mut Io<'_>) {
-        self.send(None, io);
+        self.requests.begin();
+        if !self.streams.answer(&mut self.tcp, io) {
+            self.send(None, io);
+        }
     }
 
     fn on_input(&mut self, input: Input, io: &mut Io<'_>) {
-        let (Some(received), Some(call)) = (self.tcp.receive(input, io), io.call()) else {
+        let Some(received) = self.tcp.receive(input, io) else {
             return;
         };
-        let response = match parse(received.bytes, &self.line.method, received.is_last) {
-            Ok(Some(response)) => response,
-            Ok(None) => return,
-            Err(why) => return io.end(Answer::Invalid, format!("{}, and {why}", received.text())),
+        let (id, is_stream, is_last) = (received.id, received.is_subscription, received.is_last);
+        if is_stream && !self.bodies.contains_key(&id) {
+            self.bodies
+                .extend(Body::begin(received.bytes).map(|body| (id, body)));
+        }
+        let read = match self.bodies.get_mut(&id) {
+            Some(body) => body.lines(received.bytes).map(Read::Lines),
+            None => parse(received.bytes, &self.line.method, is_last).map(Read::Whole),
         };
         let is_old = received.bytes.starts_with(b"HTTP/1.0");
-        let has = |token| response.has_token("connection", token);
-        if has("close") || is_old && !has("keep-alive") {
-            self.tcp.close(io);
+        let has_ended = match read {
+            Ok(Read::Lines((lines, has_ended))) => {
+                self.streams
+                    .take(id, lines, &self.requests, &mut self.tcp, io);
+                has_ended
+            }
+            Ok(Read::Whole(Some(response))) => {
+                let has = |token| response.has_token("connection", token);
+                if has("close") || is_old && !has("keep-alive") {
+                    self.tcp.close(io);
+                }
+                self.take(&response, io);
+                true
+            }
+            Ok(Read::Whole(None)) => false,
+            Err(why) => return io.end(Answer::Invalid, format!("{}, and {why}", received.text())),
+        };
+        if is_stream && (has_ended || is_last) {
+            self.streams.close(id, &mut self.tcp, io);
         }
+        self.bodies.retain(|id, _| self.streams.has(*id));
+    }
+}
+
+/// What a connection has brought.
+enum Read {
+    /// A response, if it is complete.
+    Whole(Option<Response>),
+    /// The next lines of a stream, and whether it has ended.
+    Lines((Vec<Variables>, bool)),
+}
+
+/// The body of a stream. Each of its lines is a message.
+#[derive(Clone)]
+struct Body {
+    is_chunked: bool,
+    /// The line that is not complete yet.
+    line: Vec<u8>,
+}
+
+impl Body {
+    /// Removes the head of a response from these bytes, if it is complete and a success.
+    fn begin(bytes: &mut Vec<u8>) -> Option<Body> {
+        let (head, length) = head(bytes)
+            .ok()?
+            .filter(|it| (200..300).contains(&it.0.status))?;
+        bytes.drain(..length);
+        let is_chunked = head.has_token("transfer-encoding", "chunked");
+        Some(Body {
+            is_chunked,
+            line: Vec::new(),
+        })
+    }
+
+    /// Removes what it can read from these bytes. Returns the variables of the complete lines, and whether the body has ended.
+    fn lines(&mut self, bytes: &mut Vec<u8>) -> Result<(Vec<Variables>, bool), String> {
+        let (body, length, has_ended) = match self.is_chunked {
+            true => chunks(bytes)?,
+            false => (bytes.clone(), bytes.len(), false),
+        };
+        bytes.drain(..length);
+        self.line.extend(body);
+        let complete = self
+            .line
+            .iter()
+            .rposition(|it| *it == b'\n')
+            .map_or(0, |it| it + 1);
+        let text = Vec::from_iter(self.line.drain(..complete));
+        let lines = text.split(|it| *it == b'\n').map(<[u8]>::trim_ascii);
+        // Server-sent events have this before each message.
+        let lines = lines.map(|line| line.strip_prefix(b"data:").unwrap_or(line));
+        let message = |line: &[u8]| {
+            Response {
+                status: 200,
+                body: line.to_vec(),
+                ..Response::default()
+            }
+            .variables()
+        };
+        Ok((
+            lines.filter(|it| !it.is_empty()).map(message).collect(),
+            has_ended,
+        ))
+    }
+}
+
+impl Http {
+    /// Takes the whole response to a request.
+    fn take(&mut self, response: &Response, io: &mut Io<'_>) {
+        let Some(call) = io.call() else { return };
         let own = self.tcp.peer(io);
         let place = |authority: Option<&str>| authority.map_or(Some(own), |it| locate(it, io));
-        if let Some((authority, line)) = self.line.redirected(&response, call.is_read())
+        if let Some((authority, line)) = self.line.redirected(response, call.is_read())
             && place(authority).is_some_and(|peer| self.tcp.redirect(peer))
         {
             return self.send(Some(line), io);
@@ -78,18 +179,24 @@ impl Client for Http {
         let location = location.filter(|_| matches!(response.status, 301 | 302));
         let named = location.and_then(|it| place(self.line.resolve(it)?.0));
         reading.is_accepted &= named.is_none_or(|(server, _)| server == own.0);
-        self.requests.end(&reading, own.0, io);
+        if self.requests.end(reading, own.0, io) {
+            self.send(None, io);
+        }
     }
-}
 
-impl Http {
     /// Sends the request of the open operation. `redirected` replaces the first line of its template.
     fn send(&mut self, redirected: Option<Line>, io: &mut Io<'_>) {
         let (server, port) = self.tcp.peer(io);
         let filling = self.requests.filling(server, io);
-        match filling.and_then(|it| request(&it, &format!("{server}:{port}"), redirected)) {
-            Ok((head, body, line)) => {
-                self.tcp.send(head + &body, io);
+        match filling.and_then(|it| {
+            Ok((
+                request(&it, &format!("{server}:{port}"), redirected)?,
+                it.request,
+            ))
+        }) {
+            Ok(((head, body, line), request)) => {
+                self.streams
+                    .send(&request, (head + &body).into(), &mut self.tcp, io);
                 let words = [&*line.method, &line.path].into_iter();
                 let words = words.chain(body.split_whitespace().take(300));
                 io.effects.sent = Some(printable(joined(words, " "), 300));
@@ -133,6 +240,7 @@ impl Response {
             },
             is_accepted: matches!(status, 202 | 301..=303),
             has_failed: false,
+            is_harmless: false,
             has_swapped: Some(is_2xx || status == 303),
             value: match variables["json"].kind() {
                 _ if !is_2xx => ().into(),
@@ -209,7 +317,7 @@ impl Line {
 
 /// The head of a request, its body and its first line.
 fn request(
-    filling: &Filling<'_>,
+    filling: &Filling,
     host: &str,
     redirected: Option<Line>,
 ) -> Result<(String, String, Line), Ending> {
@@ -265,7 +373,10 @@ fn parse(mut rest: &[u8], method: &str, has_ended: bool) -> Result<Option<Respon
         .and_then(|it| it.split(',').next());
     let body = match length.map(|it| it.trim().parse()) {
         _ if method == "HEAD" || matches!(response.status, 204 | 304) => Some(Vec::new()),
-        _ if response.has_token("transfer-encoding", "chunked") => chunks(rest)?,
+        _ if response.has_token("transfer-encoding", "chunked") => {
+            let (body, _, has_ended) = chunks(rest)?;
+            has_ended.then_some(body)
+        }
         Some(Ok(length)) => rest.get(..length).map(<[u8]>::to_vec),
         Some(Err(_)) => return Err("its content-length is no number".to_owned()),
         None => has_ended.then(|| rest.to_vec()),
@@ -303,14 +414,15 @@ fn head(bytes: &[u8]) -> Result<Option<(Response, usize)>, String> {
     )))
 }
 
-fn chunks(mut rest: &[u8]) -> Result<Option<Vec<u8>>, String> {
-    let mut body = Vec::new();
+/// What the complete chunks hold, the number of their bytes, and whether the last one has come.
+fn chunks(bytes: &[u8]) -> Result<(Vec<u8>, usize, bool), String> {
+    let (mut body, mut rest) = (Vec::new(), bytes);
     while let Status::Complete((start, length)) =
         httparse::parse_chunk_size(rest).or(Err("a chunk has no size"))?
     {
         if length == 0 {
             // Trailers may follow the last chunk.
-            return Ok(rest.ends_with(b"\r\n\r\n").then_some(body));
+            return Ok((body, bytes.len() - rest.len(), rest.ends_with(b"\r\n\r\n")));
         }
         let end = start.saturating_add(length as usize);
         let Some((chunk, later)) = rest.get(start..end).zip(rest.get(end.saturating_add(2)..))
@@ -320,7 +432,7 @@ fn chunks(mut rest: &[u8]) -> Result<Option<Vec<u8>>, String> {
         body.extend(chunk);
         rest = later;
     }
-    Ok(None)
+    Ok((body, bytes.len() - rest.len(), false))
 }
 
 #[cfg(test)]
@@ -354,6 +466,23 @@ mod tests {
             );
         }
         assert!(parse(b"+OK\r\n", "GET", false).is_err());
+    }
+
+    #[test]
+    fn stream_has_a_message_in_each_line_however_it_is_cut() {
+        let whole = b"HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n3\r\n1\n2\r\nb\r\n3\n\ndata: 4\n\r\n0\r\n\r\n";
+        let (mut bytes, mut body, mut values, mut ends) = (Vec::new(), None, Vec::new(), 0);
+        for byte in whole {
+            bytes.push(*byte);
+            body = body.or_else(|| Body::begin(&mut bytes));
+            let (lines, has_ended) = body
+                .as_mut()
+                .map(|it| it.lines(&mut bytes).unwrap())
+                .unwrap_or_default();
+            values.extend(lines.iter().map(|it| it["json"].to_string()));
+            ends += u32::from(has_ended);
+        }
+        assert_eq!((values.join(" "), ends), ("1 23 4".to_owned(), 1));
     }
 
     fn response(method: &str, status: u16, header: &str) -> Response {

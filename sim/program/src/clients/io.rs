@@ -35,10 +35,11 @@ pub(crate) struct Effects {
     pub(crate) wake_in: Option<Span>,
     /// The beginning of the last request.
     pub(crate) sent: Option<String>,
-    pub(crate) events: Vec<Op>,
     pub(crate) answer: Option<(Answer, String)>,
     /// Whether the operation has ended without a response.
     pub(crate) is_unanswered: bool,
+    /// Whether the server has refused a login, as while it starts.
+    pub(crate) is_turned_away: bool,
     /// The size of the value that the answer has, if the client knows it.
     pub(crate) found_bytes: Option<u32>,
 }
@@ -87,9 +88,10 @@ impl<'a> Io<'a> {
         self.effects.is_unanswered = true;
     }
 
-    /// Reports an event that a server has pushed, such as a change of a watched key. The workload gets it as the part `events` of the
-    /// next operation of this client that returns a value.
-    pub fn report(&mut self, event: Op) {
-        self.effects.events.push(event);
+    /// Says that the open operation has certainly failed, if it has just ended with an unknown outcome.
+    pub(super) fn rule_out_effect(&mut self) {
+        if let Some((answer @ Answer::Unknown, _)) = &mut self.effects.answer {
+            *answer = Answer::Failed;
+        }
     }
 }

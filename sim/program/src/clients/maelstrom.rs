@@ -146,6 +146,7 @@ fn answer(call: &Call, body: &Value) -> Result<Answer, String> {
             let field = reply.map_or("value", |reply| reply.field);
             let value = body
                 .get(field)
+                .or(body.get("value"))
                 .and_then(|it| Datum::from_json(&it.to_string()));
             Answer::Done(value.ok_or_else(|| format!("it has no `{field}`"))?)
         }

@@ -9,6 +9,8 @@
 //! | `table` | the keys under `[options.client]`, their checks and their schema |
 //! | `tcp` | the connections of a client |
 //! | `requests` | requests as templates, and responses as expressions |
+//! | `streams` | responses that go on, such as a watch |
+//! | `sql` | what the clients of SQL databases share |
 //! | `driver` | Rust code of the present program as a client |
 
 pub mod driver;
@@ -16,20 +18,22 @@ pub mod driver;
 mod example;
 mod io;
 mod requests;
+mod sql;
+mod streams;
 pub(crate) mod table;
 mod tcp;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use netsplit_histories::Op;
 use netsplit_testbed::scenario::ScenarioError;
 
 pub use netsplit_workloads::calls::Answer;
-pub(crate) use netsplit_workloads::calls::{Call, PADDING};
+pub(crate) use netsplit_workloads::calls::{Call, PADDING, steps};
 
 pub(crate) use self::io::Effects;
 pub use self::io::{Input, Io};
-pub(crate) use self::requests::steps;
 use self::table::{Key, Table};
 pub use self::tcp::{Received, Tcp};
 
@@ -44,7 +48,17 @@ macro_rules! clients {
 clients! {
     http::Http,
     redis::Redis,
+    postgres::Postgres,
+    mysql::MySql,
     maelstrom::Maelstrom,
+}
+
+/// The module for clients in Python.
+pub(crate) const PYTHON_MODULE: (&str, &str) = ("netsplit.py", include_str!("netsplit.py"));
+
+/// The consistency model that a database promises at its isolation level, if these keys of `[options.client]` choose one.
+pub(crate) fn promised_model(keys: &BTreeMap<String, serde_json::Value>) -> Option<&'static str> {
+    sql::promised::<postgres::Wire>(keys).or_else(|| sql::promised::<mysql::Wire>(keys))
 }
 
 /// One life of a client. It has at most one operation open, which may take any number of exchanges.

@@ -3,13 +3,15 @@
 use std::fmt;
 
 use minijinja::Value;
+use netsplit::NodeId;
 use netsplit_histories::Op;
 use netsplit_testbed::scenario::ScenarioError;
 
-use super::requests::{Reading, Requests, steps};
+use super::requests::{Reading, Requests, STREAM};
+use super::streams::Streams;
 use super::table::{Key, Kind, Table};
 use super::tcp::locate;
-use super::{Answer, Call, Client, Input, Io, Protocol, Tcp};
+use super::{Answer, Call, Client, Input, Io, Protocol, Tcp, steps};
 use crate::templates::{Variables, fixed, split};
 use crate::text::{joined, printable};
 
@@ -22,6 +24,7 @@ const REFUSALS: &str = "READONLY LOADING MASTERDOWN NOREPLICAS MISCONF OOM BUSY 
 pub(super) struct Redis {
     tcp: Tcp,
     requests: Requests,
+    streams: Streams,
     /// Those of the last request.
     commands: Vec<Command>,
 }
@@ -32,12 +35,13 @@ impl Protocol for Redis {
         Kind::Port,
         "Port at which the servers speak the protocol of Redis.",
     )];
-    const REQUEST_KEYS: Option<&'static [Key]> = Some(&[]);
+    const REQUEST_KEYS: Option<&'static [Key]> = Some(&[STREAM]);
 
     fn read(table: &Table<'_>) -> Result<Redis, ScenarioError> {
         Ok(Redis {
             tcp: Tcp::new(table.get("redis")),
             requests: Requests::read(table, &variables(&[]))?,
+            streams: Streams::default(),
             commands: Vec::new(),
         })
     }
@@ -45,16 +49,66 @@ impl Protocol for Redis {
 
 impl Client for Redis {
     fn invoke(&mut self, _: &Op, io: &mut Io<'_>) {
+        self.requests.begin();
+        if !self.streams.answer(&mut self.tcp, io) {
+            self.send(io);
+        }
+    }
+
+    fn on_input(&mut self, input: Input, io: &mut Io<'_>) {
+        let Some(received) = self.tcp.receive(input, io) else {
+            return;
+        };
+        let (id, server, is_last) = (received.id, received.from, received.is_last);
+        let wanted = if received.is_subscription {
+            usize::MAX
+        } else {
+            self.commands.len()
+        };
+        let (replies, length) = match parse_all(received.bytes, wanted) {
+            Ok(parsed) => parsed,
+            Err(why) => return io.end(Answer::Invalid, format!("{}, and {why}", received.text())),
+        };
+        if !received.is_subscription {
+            if replies.len() == wanted {
+                self.take(&replies, server, io);
+            }
+            return;
+        }
+        received.bytes.drain(..length);
+        let is_refused = replies.iter().any(|it| it.error().is_some());
+        if is_refused && self.tcp.awaits(id, io) {
+            io.end(
+                Answer::Failed,
+                format_args!(
+                    "{server} answered `{}`",
+                    printable(joined(&replies, ", "), 200)
+                ),
+            );
+        } else if !replies.is_empty() {
+            let messages = replies.chunks(1).map(variables).collect();
+            self.streams
+                .take(id, messages, &self.requests, &mut self.tcp, io);
+        }
+        if is_refused || is_last {
+            self.streams.close(id, &mut self.tcp, io);
+        }
+    }
+}
+
+impl Redis {
+    /// Sends the present request of the open operation.
+    fn send(&mut self, io: &mut Io<'_>) {
         let filling = self.requests.filling(self.tcp.peer(io).0, io);
         let encoded = filling.and_then(|filling| {
             let lines = filling.text("request")?;
             let encoded = encode(&lines).map_err(|why| (Answer::Mistake(Some("request")), why))?;
-            Ok((encoded, lines))
+            Ok((encoded, lines, filling.request))
         });
         match encoded {
-            Ok(((bytes, commands), lines)) => {
+            Ok(((bytes, commands), lines, request)) => {
                 self.commands = commands;
-                self.tcp.send(bytes, io);
+                self.streams.send(&request, bytes, &mut self.tcp, io);
                 let words = lines.split_whitespace().take(300);
                 io.effects.sent = Some(printable(joined(words, " "), 300));
             }
@@ -62,23 +116,17 @@ impl Client for Redis {
         }
     }
 
-    fn on_input(&mut self, input: Input, io: &mut Io<'_>) {
-        let (Some(received), Some(call)) = (self.tcp.receive(input, io), io.call()) else {
-            return;
-        };
-        let replies = match parse_all(received.bytes, self.commands.len()) {
-            Ok(Some(replies)) => replies,
-            Ok(None) => return,
-            Err(why) => return io.end(Answer::Invalid, format!("{}, and {why}", received.text())),
-        };
-        let (server, reading) = (received.from, reading(&self.commands, &replies, call));
+    /// Takes the replies to all commands of a request.
+    fn take(&mut self, replies: &[Reply], server: NodeId, io: &mut Io<'_>) {
+        let Some(call) = io.call() else { return };
+        let reading = reading(&self.commands, replies, call);
         let moved = replies
             .iter()
             .find_map(|it| it.error()?.strip_prefix("MOVED "));
         let place = moved.and_then(|it| locate(it.split_once(' ')?.1, io));
-        match reading.has_failed && place.is_some_and(|peer| self.tcp.redirect(peer)) {
-            true => self.invoke(&call.op, io),
-            false => self.requests.end(&reading, server, io),
+        let is_moved = reading.has_failed && place.is_some_and(|peer| self.tcp.redirect(peer));
+        if is_moved || self.requests.end(reading, server, io) {
+            self.send(io);
         }
     }
 }
@@ -104,6 +152,7 @@ fn reading(commands: &[Command], replies: &[Reply], call: &Call) -> Reading {
         is_ok: has_run && !has_declined,
         is_accepted: has_run && has_declined,
         has_failed: has_failed(&results),
+        is_harmless: commands.iter().all(|it| *it == Command::Harmless),
         has_swapped: last.truth(),
         value: match steps(&call.op.value) {
             Some(_) => last.value(),
@@ -195,7 +244,9 @@ impl Command {
         match () {
             () if is("MULTI") => Command::Multi,
             () if is("EXEC") => Command::Exec,
-            () if is("WATCH UNWATCH SELECT AUTH PING GET WAIT WAITAOF") => Command::Harmless,
+            () if is("WATCH UNWATCH SELECT AUTH PING GET MGET HGET HMGET WAIT WAITAOF") => {
+                Command::Harmless
+            }
             () if is("SETNX MSETNX HSETNX") || is("SET") && !returns_old() => Command::Conditional,
             () => Command::Other,
         }
@@ -307,17 +358,16 @@ fn parse_within(bytes: &[u8], depth: usize) -> Result<Option<(Reply, &[u8])>, St
     Ok(Some((reply, rest)))
 }
 
-/// So many replies, if all are complete.
-fn parse_all(mut bytes: &[u8], count: usize) -> Result<Option<Vec<Reply>>, String> {
-    let mut replies = Vec::new();
-    while replies.len() < count {
-        let Some((reply, rest)) = parse(bytes)? else {
-            return Ok(None);
-        };
+/// The complete replies that these bytes begin with, up to so many, and the number of their bytes.
+fn parse_all(bytes: &[u8], most: usize) -> Result<(Vec<Reply>, usize), String> {
+    let (mut replies, mut rest) = (Vec::new(), bytes);
+    while replies.len() < most
+        && let Some((reply, later)) = parse(rest)?
+    {
         replies.push(reply);
-        bytes = rest;
+        rest = later;
     }
-    Ok(Some(replies))
+    Ok((replies, bytes.len() - rest.len()))
 }
 
 #[cfg(test)]
@@ -330,8 +380,8 @@ mod tests {
     #[test]
     fn replies_are_complete_only_with_their_last_byte() {
         let whole = b"+OK\r\n*4\r\n$4\r\na\r\nb\r\n:-7\r\n$-1\r\n*0\r\n-READONLY no\r\n";
-        assert!((0..whole.len()).all(|end| parse_all(&whole[..end], 3) == Ok(None)));
-        let replies = parse_all(whole, 3).unwrap().unwrap();
+        assert!((0..whole.len()).all(|end| parse_all(&whole[..end], 3).unwrap().0.len() < 3));
+        let replies = parse_all(whole, 3).unwrap().0;
         assert_eq!(
             joined(&replies, ", "),
             "OK, [a\r\nb -7 nil []], -READONLY no"
@@ -343,9 +393,7 @@ mod tests {
     fn answer(call: &Call, request: &str, replies: &str) -> Answer {
         let (_, commands) = encode(request).unwrap();
         let bytes = replies.replace(' ', "\r\n") + "\r\n";
-        let replies = parse_all(bytes.as_bytes(), commands.len())
-            .unwrap()
-            .unwrap();
+        let replies = parse_all(bytes.as_bytes(), commands.len()).unwrap().0;
         let reading = reading(&commands, &replies, call);
         Request::default().answer(&reading, call).unwrap()
     }
@@ -379,14 +427,14 @@ mod tests {
     }
 
     #[test]
-    fn results_of_exec_fill_the_reads_of_a_transaction() {
+    fn transaction_gets_all_results_of_exec() {
         let json = |text| Datum::from_json(text).unwrap();
         let mut call = Call::sample("list-append", "txn");
         call.op.value = json(r#"[["append", 1, 5], ["r", 2, null]]"#);
         let request = "MULTI\nRPUSH 1 5\nLRANGE 2 0 -1\nEXEC";
         assert_eq!(
             answer(&call, request, "+OK +QUEUED +QUEUED *2 :1 *3 +6 +7 +8"),
-            Answer::Done(json(r#"[["append", 1, 5], ["r", 2, ["6", "7", "8"]]]"#))
+            Answer::Done(json(r#"[1, ["6", "7", "8"]]"#))
         );
         let refused = answer(&call, request, "+OK -READONLY +QUEUED -EXECABORT");
         assert_eq!(refused, Answer::Failed);

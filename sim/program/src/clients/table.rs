@@ -33,6 +33,7 @@ pub(super) enum Kind {
     Text,
     /// A table of texts.
     Texts,
+    Flag,
 }
 
 impl Key {
@@ -46,6 +47,7 @@ impl Key {
             Kind::Program => json!([]),
             Kind::Text => json!(""),
             Kind::Texts => json!({}),
+            Kind::Flag => json!(false),
         }
     }
 
@@ -61,6 +63,7 @@ impl Key {
             Kind::Texts if !fits::<BTreeMap<String, String>>(value) => {
                 Err("write a table of strings")
             }
+            Kind::Flag if !value.is_boolean() => Err("write true or false"),
             _ => Ok(()),
         }
     }
@@ -71,6 +74,7 @@ impl Key {
             Kind::Port => json!({ "type": "integer", "minimum": 0, "maximum": u16::MAX }),
             Kind::Program => json!({ "type": ["array", "string"], "items": text }),
             Kind::Text => text,
+            Kind::Flag => json!({ "type": "boolean" }),
             Kind::Texts => json!({ "type": "object", "additionalProperties": text }),
         };
         (schema["description"], schema["default"]) = (self.about.into(), self.default());
@@ -88,6 +92,13 @@ fn request_keys() -> impl Iterator<Item = &'static Key> + Clone {
     request.iter().chain(own.flatten()).chain(expressions)
 }
 
+/// The items of a list, or else the value by itself.
+fn listed(value: &Value) -> &[Value] {
+    value
+        .as_array()
+        .map_or(std::slice::from_ref(value), Vec::as_slice)
+}
+
 /// The keys of all clients with their defaults.
 pub(crate) fn defaults() -> BTreeMap<String, Value> {
     let default = |key: &Key| (key.name.to_owned(), key.default());
@@ -96,12 +107,13 @@ pub(crate) fn defaults() -> BTreeMap<String, Value> {
 
 /// The schema of each key of the clients, and that of a request.
 pub(crate) fn schema() -> (Map<String, Value>, Value) {
-    let request = json!({
-        "description": "The request for the operation of this name, such as `get`. A string stands for a table with only `request`.",
-        "type": ["object", "string"],
+    let mut request = json!({
+        "description": "The request for the operation of this name, such as `get`. A string stands for a table with only `request`, and a list for several in turn.",
         "additionalProperties": false,
         "properties": Map::from_iter(request_keys().map(Key::schema)),
     });
+    request["items"] = json!({ "type": ["object", "string"] });
+    request["type"] = json!(["object", "string", "array"]);
     (own_keys().map(Key::schema).collect(), request)
 }
 
@@ -141,16 +153,24 @@ impl Table<'_> {
         invalid(self.source, &[&["client"], path].concat(), help)
     }
 
-    /// The request for an operation, without the keys that have their defaults.
-    pub(super) fn request(&self, operation: &str) -> Map<String, Value> {
-        let mut request = match self.keys.get(operation) {
-            Some(Value::Object(request)) => request.clone(),
-            other => Map::from_iter(other.map(|text| ("request".to_owned(), text.clone()))),
+    /// The requests for an operation, without the keys that have their defaults.
+    pub(super) fn requests(&self, operation: &str) -> Vec<Map<String, Value>> {
+        let request = |written: &Value| {
+            let mut request = match written {
+                Value::Object(request) => request.clone(),
+                text => Map::from_iter([("request".to_owned(), text.clone())]),
+            };
+            request.retain(|name, value| {
+                !request_keys().any(|key| key.name == name && key.default() == *value)
+            });
+            request
         };
-        request.retain(|name, value| {
-            !request_keys().any(|key| key.name == name && key.default() == *value)
-        });
-        request
+        self.keys
+            .get(operation)
+            .into_iter()
+            .flat_map(listed)
+            .map(request)
+            .collect()
     }
 
     /// The surroundings in which a sample is asked of a server.
@@ -238,13 +258,16 @@ impl Table<'_> {
                     Some(_) => error.help("write it under [options]"),
                     None => error,
                 });
-            } else if !value.is_string() && !value.is_object() {
-                let help = "write a request as a string, or a table with the key `request`";
+            } else if !listed(value)
+                .iter()
+                .all(|it| it.is_string() || it.is_object())
+            {
+                let help = "write a request as a string, or a table with the key `request`, or a list of these";
                 return Err(self.invalid(&[name], help));
             }
         }
         for operation in operations {
-            for (name, value) in &self.request(operation) {
+            for (name, value) in self.requests(operation).iter().flatten() {
                 let Some(key) = request_keys().find(|key| key.name == name) else {
                     let known = request_keys().map(|key| key.name).collect();
                     return Err(unknown(&["client", operation, name], known));
@@ -265,7 +288,7 @@ impl Table<'_> {
             return Err(self.invalid(&[key.name], foreign));
         }
         for call in self.samples {
-            for name in self.request(call.name).keys() {
+            for name in self.requests(call.name).iter().flat_map(Map::keys) {
                 let Some(own) = client.request_keys else {
                     let help = format!(
                         "a client with `{chooser}` makes its own requests: remove this one"

@@ -54,6 +54,8 @@ struct Exchange {
 
 /// What a connection has received.
 pub struct Received<'a> {
+    /// The connection.
+    pub id: ConnectionId,
     /// The server that has sent it.
     pub from: NodeId,
     /// All bytes since the last request. Of a subscription, the client removes those that it has read.
@@ -81,8 +83,31 @@ impl Tcp {
     }
 
     /// Sends a request on a connection of its own, on which the server may go on sending after the operation has ended.
-    pub fn subscribe(&mut self, bytes: impl Into<Vec<u8>>, io: &mut Io<'_>) {
-        self.request(self.peer(io), true, bytes.into(), io);
+    pub fn subscribe(&mut self, bytes: impl Into<Vec<u8>>, io: &mut Io<'_>) -> ConnectionId {
+        self.request(self.peer(io), true, bytes.into(), io)
+    }
+
+    /// Closes such a connection.
+    pub fn unsubscribe(&mut self, id: ConnectionId, io: &mut Io<'_>) {
+        self.end(id, Segment::Close, io);
+    }
+
+    /// Whether the open operation has sent its last request on this connection.
+    pub(super) fn awaits(&self, id: ConnectionId, io: &Io<'_>) -> bool {
+        self.open_exchange(io).is_some_and(|it| it.connection == id)
+    }
+
+    /// Whether the next request takes a connection that has been used before.
+    pub(super) fn is_connected(&self, io: &Io<'_>) -> bool {
+        self.connection_to(self.peer(io)).is_some()
+    }
+
+    fn connection_to(&self, peer: Peer) -> Option<ConnectionId> {
+        let mut all = self.connections.iter();
+        Some(
+            *all.find(|(_, it)| it.peer == peer && !it.is_subscription && !it.is_closed)?
+                .0,
+        )
     }
 
     /// Sends the next request to another place, since the server has said that it has not done the last one. Returns false after too many
@@ -125,7 +150,7 @@ impl Tcp {
             Input::Timeout(why) => return self.lose(self.open_exchange(io)?.connection, &why, io),
             _ => return None,
         };
-        let is_awaited = self.open_exchange(io).is_some_and(|it| it.connection == id);
+        let is_awaited = self.awaits(id, io);
         let connection = self.connections.get_mut(&id)?;
         let departures = &mut io.effects.departures;
         let mut report = |bytes| departures.push(Departure::Segment(id, Segment::Window(bytes)));
@@ -152,7 +177,7 @@ impl Tcp {
             // The client can still end the operation in another way, with the bytes that it has.
             _ => self.give_up(id, "closed the connection", io),
         }
-        self.connections.get_mut(&id).map(Connection::received)
+        self.connections.get_mut(&id).map(|it| it.received(id))
     }
 
     fn open_exchange(&self, io: &Io<'_>) -> Option<Exchange> {
@@ -160,13 +185,15 @@ impl Tcp {
         self.exchange.filter(|exchange| exchange.op == op)
     }
 
-    fn request(&mut self, peer: Peer, is_subscription: bool, bytes: Vec<u8>, io: &mut Io<'_>) {
+    fn request(
+        &mut self,
+        peer: Peer,
+        is_subscription: bool,
+        bytes: Vec<u8>,
+        io: &mut Io<'_>,
+    ) -> ConnectionId {
         io.effects.sent = Some(printable(bytes.trim_ascii_end(), 300));
-        let fits = |it: &Connection| {
-            it.peer == peer && !(is_subscription || it.is_subscription || it.is_closed)
-        };
-        let existing = self.connections.iter().find(|(_, it)| fits(it));
-        let existing = existing.map(|(id, _)| *id);
+        let existing = self.connection_to(peer).filter(|_| !is_subscription);
         let id = existing.unwrap_or_else(|| self.connect(peer, is_subscription, io));
         if let Some((op, _)) = io.open {
             let earlier = self.open_exchange(io);
@@ -192,6 +219,7 @@ impl Tcp {
             }
             None => {}
         }
+        id
     }
 
     fn connect(&mut self, peer: Peer, is_subscription: bool, io: &mut Io<'_>) -> ConnectionId {
@@ -213,6 +241,10 @@ impl Tcp {
     }
 
     fn write(&mut self, id: ConnectionId, bytes: Vec<u8>, io: &mut Io<'_>) {
+        // In some protocols the server speaks first.
+        if bytes.is_empty() {
+            return;
+        }
         if let Some(exchange) = self.exchange.as_mut().filter(|it| it.connection == id) {
             exchange.has_sent = true;
         }
@@ -253,13 +285,14 @@ impl Tcp {
         self.give_up(id, why, io);
         let connection = self.connections.get_mut(&id)?;
         connection.received.clear();
-        connection.is_subscription.then(|| connection.received())
+        connection.is_subscription.then(|| connection.received(id))
     }
 }
 
 impl Connection {
-    fn received(&mut self) -> Received<'_> {
+    fn received(&mut self, id: ConnectionId) -> Received<'_> {
         Received {
+            id,
             from: self.peer.0,
             bytes: &mut self.received,
             is_last: self.is_closed,

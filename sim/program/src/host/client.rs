@@ -14,7 +14,6 @@ use std::sync::Arc;
 use netsplit::{
     Config, Damage, Incarnation, Input, NodeId, Now, OpId, Outbox, Outcome, Process, Span,
 };
-use netsplit_histories::Op;
 use netsplit_supervisor::Arrival;
 use netsplit_testbed::random::{Key, Purpose, Stream};
 use netsplit_testbed::scenario::Invocation;
@@ -37,6 +36,8 @@ use crate::system::shared::{Run, Shared};
 const POLL_INTERVAL: Span = Span::millis(20);
 /// Time from an operation without success to the next request.
 const BACKOFF: Span = Span::millis(10);
+/// The same after a refused login. PostgreSQL forks for each, which would be most of the cost of a run with a long recovery.
+const LOGIN_BACKOFF: Span = Span::millis(250);
 /// A client goes back to its own server once in so many operations.
 const OPERATIONS_AWAY: u64 = 8;
 
@@ -79,8 +80,6 @@ pub(crate) struct Client {
     client: Box<dyn clients::Client>,
     /// The beginning of its last request.
     sent: String,
-    /// What servers have pushed, until a response takes it into the history.
-    events: Vec<Op>,
     program: Option<Hosted>,
     command: Option<Running>,
     /// How long its driver has waited for the servers.
@@ -195,10 +194,6 @@ impl Client {
             (None, None) => {}
         }
         let mut effects = io.effects;
-        for event in effects.events.drain(..) {
-            trace_exchange(format_args!("is told {event}"));
-            self.events.push(event);
-        }
         if let Some(sent) = effects.sent.take() {
             self.sent = sent;
         }
@@ -267,13 +262,14 @@ impl Client {
                 examples.add(call, &outcome, format!("to `{}` {text}", self.sent));
             }
             out.disarm(Timer::Timeout);
+            run.calls.0.learn(me.number() as usize - 1, call, &outcome);
             if self.tell_observers(run, (*op, call), &outcome, out) {
                 return;
             }
             match &mut outcome {
                 Outcome::Ok(response) => self.succeed(run, call, response, effects.found_bytes),
                 _ if self.system.client.is_driver => {}
-                _ => self.back_off(run, &asked(), &text, out),
+                _ => self.back_off(run, &asked(), &text, effects, out),
             }
             out.respond(*op, outcome);
         }
@@ -286,19 +282,20 @@ impl Client {
         run.complaints.remove(&self.me);
         let life = run.starts.get(&self.asked).copied().unwrap_or_default();
         run.evidence.end(call, (self.asked, life), response);
-        if let Response::Found {
-            value,
-            bytes,
-            events,
-        } = response
-        {
+        if let Response::Found { value, bytes } = response {
             *bytes = size.unwrap_or_else(|| run.evidence.size(value));
-            *events = std::mem::take(&mut self.events);
         }
     }
 
     /// Waits, and turns to another server.
-    fn back_off(&mut self, run: &mut Run, asked: &str, why: &str, out: &mut Outbox<System>) {
+    fn back_off(
+        &mut self,
+        run: &mut Run,
+        asked: &str,
+        why: &str,
+        effects: &Effects,
+        out: &mut Outbox<System>,
+    ) {
         trace_exchange(format_args!("{why}"));
         let complaint = format!("{} had no success{asked}: {why}", self.me);
         run.complaints.insert(self.me, complaint);
@@ -306,7 +303,12 @@ impl Client {
         let other = others.get(self.draws.next_draw().below(others.len() as u64) as usize);
         self.server = other.map_or(self.server, |it| **it);
         self.is_backing_off = true;
-        out.arm(Timer::Poll, BACKOFF);
+        let wait = if effects.is_turned_away {
+            LOGIN_BACKOFF
+        } else {
+            BACKOFF
+        };
+        out.arm(Timer::Poll, wait);
     }
 
     /// Wakes its client. A driver sleeps until all servers are ready, or have had the time of a recovery for it.
@@ -416,7 +418,6 @@ impl Process for Client {
             is_backing_off: false,
             client: (system.client.start)(start),
             sent: String::new(),
-            events: Vec::new(),
             program: None,
             command: None,
             waited: Span::ZERO,

@@ -1,12 +1,14 @@
 //! A guest on a node of the world.
 
 use std::hash::{Hash, Hasher};
+use std::path::Path;
 
 use netsplit::{NodeId, Now, Outbox, Span, Time};
 use netsplit_supervisor::{Clock, Directory, Ending, Guest, Network, Pace, Start};
 
 use super::links::{Links, Owner};
 use super::programs::{Command, DIRECTORY};
+use crate::clients::PYTHON_MODULE;
 use crate::output::Log;
 use crate::system::mode::{System, Timer};
 use crate::system::shared::Run;
@@ -36,7 +38,7 @@ pub(super) struct Output {
 }
 
 impl Hosted {
-    /// Starts a command in the directory of a server, or else in an empty one. If that fails, the run ends.
+    /// Starts a command in the directory of a server, or else in a new one with the files of a client. If that fails, the run ends.
     pub(super) fn start(
         run: &mut Run,
         (node, owner): (NodeId, Owner),
@@ -47,12 +49,18 @@ impl Hosted {
         let life = run.starts.entry(node).or_default();
         *life += 1;
         let start = Start::new(run.seed, node.to_string(), clock(now)).life(*life - 1);
-        let empty = || {
-            let directory = Directory::new();
-            directory.put_folder(DIRECTORY.as_ref()).map(|()| directory)
+        let of_client = || {
+            let (directory, own) = (Directory::new(), &run.system.options.client.files);
+            let own = own
+                .iter()
+                .map(|(path, text)| (path.as_str(), text.as_str()));
+            for (path, text) in [PYTHON_MODULE].into_iter().chain(own) {
+                directory.put_file(&Path::new(DIRECTORY).join(path), text.as_bytes())?;
+            }
+            std::io::Result::Ok(directory)
         };
         let guest = directory
-            .map_or_else(empty, Ok)
+            .map_or_else(of_client, Ok)
             .map_err(|it| it.to_string());
         let guest = guest.and_then(|directory| {
             let start = start

@@ -302,14 +302,14 @@ impl Server {
             _ if self.is_ended_by_operator(ending) => self.links.stop("ended after a signal", out),
             _ if is_clean && !is_starting => {
                 self.phase = Phase::Left;
-                run.quitters.extend(Some(me).filter(|_| !run.has_commanded));
+                run.quitters.extend((!run.has_commanded).then_some(me));
             }
             Some(storage) if storage.is_damaged => {
                 storage.damaged_exits += 1;
                 self.links.stop("exited with a damaged disk", out);
             }
             _ if self.system.class(me).may_exit => self.links.stop("exited", out),
-            _ if is_clean => {
+            _ if is_clean && !run.ready.contains(&me) => {
                 let hint = "before it was ready. A server must stay in the foreground";
                 run.fail(KEEPS_RUNNING, format!("{me} {ending} {hint}{log}"));
             }

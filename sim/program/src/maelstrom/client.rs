@@ -110,6 +110,7 @@ impl Client {
             patience,
             reads,
             Vec::from_iter(logs),
+            session.network.operations,
         )
     }
 
@@ -283,8 +284,16 @@ impl Client {
                 self.replace(session);
             }
         }
+        let result = match &outcome {
+            Outcome::Ok(Response::Found(result)) => Some(result),
+            _ => None,
+        };
+        session.generator.learn(self.place, op, result);
         if let Some(final_reads) = &mut self.final_reads {
-            final_reads.ended(is_progress);
+            final_reads.ended(
+                is_progress,
+                result.and_then(|it| self.workload.follow_up(op, it)),
+            );
         }
         out.disarm(Timer::Timeout);
         out.disarm(Timer::Retry);

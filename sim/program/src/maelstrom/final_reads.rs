@@ -22,10 +22,21 @@ pub(crate) struct FinalReads {
     logs: Offsets,
     /// Number of the reads that are done at this node, or of the logs that have been assigned.
     done: usize,
+    /// The read that goes on with the last one, as to empty a queue.
+    follow_up: Option<Op>,
+    /// How many more of these it may have. A queue that repeats an element would never end.
+    follow_ups_left: u64,
 }
 
 impl FinalReads {
-    pub(crate) fn new(nodes: Vec<u32>, patience: u32, reads: Vec<Op>, logs: Offsets) -> FinalReads {
+    pub(crate) fn new(
+        nodes: Vec<u32>,
+        patience: u32,
+        reads: Vec<Op>,
+        logs: Offsets,
+        operations: u64,
+    ) -> FinalReads {
+        let count = nodes.len() as u64;
         FinalReads {
             nodes,
             failures: 0,
@@ -33,6 +44,8 @@ impl FinalReads {
             reads,
             logs,
             done: 0,
+            follow_up: None,
+            follow_ups_left: 2 * operations * count,
         }
     }
 
@@ -47,7 +60,8 @@ impl FinalReads {
             let request = match consumer {
                 Some(consumer) => self.next_of_logs(node, consumer),
                 None if self.failures >= self.patience => None,
-                None => (self.reads.get(self.done)).map(|op| Request::new(node, op.clone())),
+                None => (self.follow_up.as_ref().or(self.reads.get(self.done)))
+                    .map(|op| Request::new(node, op.clone())),
             };
             if let Some(request) = request {
                 return Some(Request {
@@ -56,7 +70,7 @@ impl FinalReads {
                 });
             }
             self.nodes.pop();
-            (self.failures, self.done) = (0, 0);
+            (self.failures, self.done, self.follow_up) = (0, 0, None);
         }
     }
 
@@ -86,9 +100,13 @@ impl FinalReads {
         })
     }
 
-    /// Takes the end of a read or a poll, and whether it has brought anything new.
-    pub(crate) fn ended(&mut self, is_progress: bool) {
+    /// Takes the end of a read or a poll, whether it has brought anything new, and the read that follows from its result.
+    pub(crate) fn ended(&mut self, is_progress: bool, follow_up: Option<Op>) {
         self.failures = if is_progress { 0 } else { self.failures + 1 };
-        self.done += usize::from(is_progress && !self.reads.is_empty());
+        if is_progress {
+            self.follow_up = follow_up.filter(|_| self.follow_ups_left > 0);
+            self.follow_ups_left = self.follow_ups_left.saturating_sub(1);
+            self.done += usize::from(self.follow_up.is_none() && !self.reads.is_empty());
+        }
     }
 }

@@ -93,6 +93,7 @@ impl Session {
             key_count: options.key_count,
             max_txn_length: options.max_txn_length,
             max_writes_per_key: options.max_writes_per_key,
+            ..Limits::default()
         };
         Session {
             generator: Generator::new(options.workload.0, limits),

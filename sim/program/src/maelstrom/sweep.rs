@@ -5,7 +5,7 @@ use netsplit_testbed::generate::{Overrides, ScenarioGenerator};
 use netsplit_testbed::random::{Key, Purpose};
 use netsplit_testbed::scenario::ScenarioError;
 use netsplit_testbed::{AnyMode, Source};
-use netsplit_workloads::{Keys, Workload};
+use netsplit_workloads::{Keys, Limits, Workload};
 
 use super::any_mode::Programs;
 use super::options::Options;
@@ -35,7 +35,14 @@ pub(super) fn generator(
         },
         options.workload.0,
     ))?;
-    Ok(generator.paced(&crate::pace::of(&Programs, usual.setup())))
+    let lease = options
+        .workload
+        .0
+        .has_leases
+        .then_some(Limits::default().lease);
+    Ok(generator
+        .paced(&crate::pace::of(&Programs, usual.setup()))
+        .with_leases(lease))
 }
 
 /// The nodes, the network and the load of a seed.

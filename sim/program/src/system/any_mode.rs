@@ -6,6 +6,7 @@ use netsplit_testbed::run::Runnable;
 use netsplit_testbed::scenario::{Contract, ModeInfo, ScenarioError, Sections};
 use netsplit_testbed::{AnyMode, Source};
 
+use super::base::BuiltIn;
 use super::mode::{OWN_EVENTS, System};
 use super::options::Options;
 use super::scenario::SystemScenario;
@@ -13,8 +14,11 @@ use super::{schema, sweep};
 use crate::clients::driver::Drivers;
 use crate::values::Words;
 
-/// With the clients that stand in for those of each scenario, if there are any.
-pub(crate) struct Systems(pub(crate) Option<Drivers>);
+pub(crate) struct Systems {
+    /// The clients that stand in for those of each scenario, if there are any.
+    pub(crate) drivers: Option<Drivers>,
+    pub(crate) built_in: BuiltIn,
+}
 
 impl AnyMode for Systems {
     fn info(&self) -> ModeInfo {
@@ -27,7 +31,7 @@ impl AnyMode for Systems {
     }
 
     fn read(&self, source: &Source) -> Result<Box<dyn Runnable>, ScenarioError> {
-        Ok(SystemScenario::read(source, self.0.clone())?.runnable())
+        Ok(SystemScenario::read(source, self)?.runnable())
     }
 
     fn sweeps_files(&self) -> bool {
@@ -43,7 +47,7 @@ impl AnyMode for Systems {
     }
 
     fn bugs_with(&self, options: &[String]) -> Vec<String> {
-        sweep::bugs(options, self.0.clone()).unwrap_or_default()
+        sweep::bugs(options, self).unwrap_or_default()
     }
 }
 

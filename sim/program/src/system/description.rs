@@ -163,6 +163,8 @@ impl Description {
         let classes = self.vocabulary.servers.iter();
         let mut variables =
             Variables::from_iter(classes.map(|it| (it.name.clone(), list(nodes, of(it.letter)))));
+        let own = self.options.variables.iter();
+        variables.extend(own.map(|(name, text)| (name.clone().into(), text.into())));
         let field = |name: &&'static str| Some((*name, nodes[&me].field(name)?));
         variables.extend(fixed(Node::FIELDS.iter().filter_map(field)));
         variables.extend(fixed([
@@ -193,7 +195,17 @@ impl Description {
         named: &[NodeId],
     ) -> Result<Command, String> {
         let words = templates::render_words(command, &self.client_variables(nodes, me, named))?;
-        Command::find(words, &[], (&self.folder, &BTreeMap::new())).map_err(|it| it.to_string())
+        self.find_for_client(words).map_err(|it| it.to_string())
+    }
+
+    /// Python finds the files of the client, and among them the module `netsplit`.
+    fn find_for_client(&self, words: Vec<String>) -> Result<Command, StartError> {
+        let own = std::env::var_os("PYTHONPATH").map(|it| format!(":{}", it.display()));
+        let path = (
+            "PYTHONPATH".to_owned(),
+            format!("{DIRECTORY}{}", own.unwrap_or_default()),
+        );
+        Command::find(words, &[path], (&self.folder, &self.options.client.files))
     }
 
     /// Checks that the command of a step, such as `remove n2`, can be filled in with the servers that it names.
@@ -279,7 +291,7 @@ impl Description {
             let variables = self.client_variables(&self.nodes, NodeId::client(1), &named);
             let words = templates::render_words(command, &variables);
             let words = words.map_err(|help| invalid(source, &path, help))?;
-            let found = Command::find(words, &[], (&self.folder, &BTreeMap::new()));
+            let found = self.find_for_client(words);
             let mut missing = self.missing.take();
             self.commands.extend(self.unless_missing(
                 (&path, package.map_or("", |it| it)),

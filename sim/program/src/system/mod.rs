@@ -3,12 +3,14 @@
 //! | module | holds |
 //! |---|---|
 //! | `options`, `vocabulary`, `description`, `installation` | what a scenario says, and its checks |
+//! | `base` | the key `extends` |
 //! | `workload` | the workload and its checkers |
 //! | `evidence`, `trial`, `setup` | whether the requests do what their names say, and the setup has left time for a test |
 //! | `shared` | what the processes of a run share |
 //! | `mode`, `scenario`, `sweep`, `any_mode` | the mode; reading, running and generating its scenarios |
 
 mod any_mode;
+mod base;
 pub(crate) mod description;
 mod evidence;
 pub(crate) mod installation;

@@ -95,6 +95,7 @@ impl Mode for System {
         compares_flushes: true,
         hosts_programs: true,
         has_kernel: true,
+        follow_up: Request::follow_up,
         validate,
         needs_disk_space: |record| record.is_refused,
         ..Extras::DEFAULT
@@ -178,10 +179,17 @@ impl Mode for System {
 
 fn validate(options: &Options) -> Result<(), (&'static str, String)> {
     calls::check_choice(options)?;
+    if !options.consistency_models.is_empty() && !options.workload().has_transactions() {
+        return Err((
+            "consistency_models",
+            "leave it out: it is for the workloads list-append and rw-register".to_owned(),
+        ));
+    }
     check_survives(&ModeInfo::of::<System>(), &options.survives.names())
         .map_err(|help| ("survives", help))?;
     let spans = [
         ("recovery", options.recovery),
+        ("lease", options.lease),
         ("client.timeout", options.client.timeout),
     ];
     match spans

@@ -19,6 +19,13 @@ pub(crate) struct Options {
     pub(crate) guarantees: Words,
     /// A workload with a guarantee of its own, such as `list-append`, in place of `guarantees`.
     pub(crate) workload: String,
+    /// The consistency models that transactions satisfy, by Elle's names. Default: what an SQL database promises at its `isolation`, or
+    /// else `strict-serializable`.
+    pub(crate) consistency_models: Words,
+    /// The time for which the clients of the workload `lock` take a lock.
+    pub(crate) lease: Span,
+    /// Further variables of commands and files, by name. A file that extends this one can change them.
+    pub(crate) variables: BTreeMap<String, String>,
     /// Faults that sweeps generate, such as `partition`, `crash` or `power_loss`.
     pub(crate) survives: Words,
     /// Whether sweeps cut the power of one server only, for a system that relies on its replicas in place of syncs.
@@ -154,6 +161,8 @@ pub(crate) struct Client {
     pub(crate) asks: Words,
     /// Time after which the outcome of an operation is unknown.
     pub(crate) timeout: Span,
+    /// Files that its program and the commands find in their directory, by their paths. They are no templates.
+    pub(crate) files: BTreeMap<String, String>,
     /// The keys of the protocols, and the requests. `clients/` checks them.
     #[serde(flatten)]
     pub(crate) keys: BTreeMap<String, serde_json::Value>,
@@ -198,6 +207,9 @@ impl Default for Options {
         Options {
             guarantees: Words::default(),
             workload: String::new(),
+            consistency_models: Words::default(),
+            lease: netsplit_workloads::Limits::default().lease,
+            variables: BTreeMap::new(),
             survives: Words::List(vec!["partition".to_owned(), "crash".to_owned()]),
             one_loses_power: false,
             bugs: Words::default(),
@@ -223,6 +235,7 @@ impl Default for Client {
             package: String::new(),
             asks: Words::default(),
             timeout: Span::secs(1),
+            files: BTreeMap::new(),
             keys: crate::clients::table::defaults(),
         }
     }

@@ -11,16 +11,19 @@ use netsplit_checkers::claims::name_disagreement;
 use netsplit_testbed::Source;
 use netsplit_testbed::performance::Performance;
 use netsplit_testbed::run::{Measures, Run, RunOptions, Runnable, Session};
+use netsplit_testbed::scenario::document::Document;
 use netsplit_testbed::scenario::{Name, Scenario, ScenarioError, Setup};
 use netsplit_testbed::world::{RECOVERS, RunResult};
 use netsplit_workloads::calls::{Choice, REPLICAS_AGREE};
+use netsplit_workloads::find_generated;
 use rustc_hash::FxBuildHasher;
 
+use super::any_mode::Systems;
 use super::description::Description;
 use super::evidence::{Evidence, Examples};
 use super::mode::{NAMES, System};
 use super::options::{Options, TimesFrom};
-use super::{setup, shared, trial, vocabulary, workload};
+use super::{base, setup, shared, trial, vocabulary, workload};
 use crate::clients::driver::Drivers;
 use crate::file::{self, invalid};
 use crate::host::client::Client;
@@ -58,6 +61,7 @@ fn used(setup: &Setup, options: &Options) -> Result<Vec<&'static str>, ScenarioE
     let is_used = |&(index, name): &(usize, _)| match workload.kinds[index] {
         OpKind::Read => true,
         OpKind::Admin => false,
+        _ if options.workload().has_leases => true,
         _ => setup.fault_keys.contains(name) || mixes.clone().any(|mix| mix[index] > 0),
     };
     let own = |(_, name): (_, &Name)| {
@@ -79,8 +83,40 @@ fn used(setup: &Setup, options: &Options) -> Result<Vec<&'static str>, ScenarioE
         .collect()
 }
 
+/// The file with all operations of its workload in equal parts, if it names a workload and has no `mix`.
+fn with_mix(source: &Source) -> Source {
+    let document = Document::read(source).unwrap_or_default();
+    let Some(name) = document
+        .at(&["options", "workload"])
+        .and_then(toml::Value::as_str)
+    else {
+        return source.clone();
+    };
+    let operations = find_generated(name)
+        .into_iter()
+        .flat_map(|it| it.outside_maelstrom().generated_operations());
+    file::with_mix(source, &Vec::from_iter(operations.map(|it| it.name)))
+}
+
 impl SystemScenario {
     pub(super) fn read(
+        source: &Source,
+        systems: &Systems,
+    ) -> Result<SystemScenario, ScenarioError> {
+        let drivers = systems.drivers.clone();
+        let Some(resolved) = base::resolve(source, systems.built_in)? else {
+            return SystemScenario::read_whole(&with_mix(source), drivers);
+        };
+        let resolved = with_mix(&resolved);
+        let locate = |error| base::locate(error, &resolved, source);
+        let mut read = SystemScenario::read_whole(&resolved, drivers).map_err(locate)?;
+        let warnings = &mut read.scenario.setup.warnings;
+        *warnings = warnings.drain(..).map(locate).collect();
+        Ok(read)
+    }
+
+    /// Reads a file that has all its keys.
+    pub(super) fn read_whole(
         source: &Source,
         drivers: Option<Drivers>,
     ) -> Result<SystemScenario, ScenarioError> {

@@ -29,6 +29,9 @@ fn complete(options: &mut Value) {
     );
     replace(&mut options["survives"], some_of(&sweep::fault_names()));
     replace(&mut options["bugs"], words());
+    replace(&mut options["consistency_models"], words());
+    replace(&mut options["variables"], texts());
+    replace(&mut options["client"]["properties"]["files"], texts());
     replace(&mut options["setup"], list_of(&words()));
     replace(&mut options["commands"], table_of(&words()));
     options["commands"]["default"] = json!({});

@@ -113,6 +113,7 @@ impl Run {
             clients: setup.workload.clients as usize,
             nodes: system.asked.len(),
             key_count: setup.workload.keys.min(Limits::default().key_count),
+            lease: system.options.lease,
             ..Limits::default()
         };
         let servers = system.servers.keys().copied();

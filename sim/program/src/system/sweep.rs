@@ -5,13 +5,13 @@ use netsplit_testbed::Source;
 use netsplit_testbed::generate::{Overrides, ScenarioGenerator, survivable};
 use netsplit_testbed::scenario::document::{Document, merge};
 use netsplit_testbed::scenario::{ModeInfo, ScenarioError};
+use netsplit_workloads::calls::Choice;
 use toml::{Table, Value};
 
 use super::any_mode::Systems;
 use super::mode::System;
 use super::scenario::SystemScenario;
 use super::vocabulary;
-use crate::clients::driver::Drivers;
 
 /// Names that `survives` can have.
 pub(super) fn fault_names() -> Vec<&'static str> {
@@ -24,7 +24,7 @@ pub(super) fn generator(
     overrides: Overrides,
     systems: &Systems,
 ) -> Result<ScenarioGenerator, ScenarioError> {
-    let original = SystemScenario::read(&original(overrides.options)?, systems.0.clone())?;
+    let original = SystemScenario::read(&original(overrides.options)?, systems)?;
     let (setup, options) = (original.setup(), original.options());
     if let Some(why) = &setup.missing {
         return Err(ScenarioError::new(&setup.source, None, why));
@@ -32,19 +32,22 @@ pub(super) fn generator(
     let mode = vocabulary::of(options).apply(ModeInfo::of::<System>());
     let mut generator = ScenarioGenerator::of_file(mode, setup, &options.survives.names(), seed)?;
     // A test with its own clients measures the pace itself.
-    if systems.0.is_none() {
+    if systems.drivers.is_none() {
         generator = generator.paced(&crate::pace::of(systems, setup));
     }
     if let Some(bug) = overrides.bug.map(Value::from) {
         generator =
             generator.edited(move |document| document.set(&["options", "bug"], Some(bug.clone())));
     }
-    Ok(generator.with_one_losing_power(options.one_loses_power))
+    let lease = options.workload().has_leases.then_some(options.lease);
+    Ok(generator
+        .with_one_losing_power(options.one_loses_power)
+        .with_leases(lease))
 }
 
 /// The bugs of the file that these lines of options name.
-pub(super) fn bugs(lines: &[String], drivers: Option<Drivers>) -> Option<Vec<String>> {
-    let scenario = SystemScenario::read(&original(lines).ok()?, drivers).ok()?;
+pub(super) fn bugs(lines: &[String], systems: &Systems) -> Option<Vec<String>> {
+    let scenario = SystemScenario::read(&original(lines).ok()?, systems).ok()?;
     Some(
         scenario
             .options()

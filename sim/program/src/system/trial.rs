@@ -107,7 +107,7 @@ fn result(scenario: &Scenario<System>, system: &Description) -> Option<Finding> 
     let result = results.entry(source.text.clone()).or_default().clone();
     drop(results);
     let find = || {
-        let trial = SystemScenario::read(&source, None).map_err(|it| it.without_place())?;
+        let trial = SystemScenario::read_whole(&source, None).map_err(|it| it.without_place())?;
         let read = reader(system).map_or("", |(name, _)| name);
         trial.try_out(|evidence, run| finding(evidence, read).or_else(|| violation(system, run)))
     };

@@ -20,17 +20,21 @@ const MOST_COMMANDS: usize = 200;
 /// What a fault can name besides a class or a role.
 const TARGETS: &str = "any minority majority others all clients that_node any_zone";
 
+/// The variables that netsplit gives to templates.
+const VARIABLES: &str = "name number address class version nodes peers node named bug dir folder";
+
 /// The event with which a role begins.
 pub(super) fn event_of(role: &str) -> String {
     format!("becomes {role}")
 }
 
+fn is_word(name: &str) -> bool {
+    name.starts_with(|it: char| it.is_ascii_lowercase())
+        && (name.bytes()).all(|it| matches!(it, b'a'..=b'z' | b'0'..=b'9' | b'_'))
+}
+
 /// Checks the names. The error has the path of the key, and what would be right.
 pub(super) fn check(options: &Options) -> Result<(), (Vec<&str>, String)> {
-    let is_word = |name: &str| {
-        name.starts_with(|it: char| it.is_ascii_lowercase())
-            && (name.bytes()).all(|it| matches!(it, b'a'..=b'z' | b'0'..=b'9' | b'_'))
-    };
     let wrong_target = |name: &str| match name {
         _ if !is_word(name) => Some("use small letters, digits and `_`".to_owned()),
         _ if TARGETS.split(' ').any(|it| it == name)
@@ -69,6 +73,8 @@ pub(super) fn check(options: &Options) -> Result<(), (Vec<&str>, String)> {
     if !options.bug.is_empty() && !options.bugs.names().contains(&&*options.bug) {
         return Err((vec!["bug"], "name one of those under `bugs`".to_owned()));
     }
+    check_variables(options)?;
+    check_client_files(options)?;
     let samples = options.samples();
     for (place, name) in options.commands.keys().enumerate() {
         let help = match samples.iter().any(|it| it.name == name) {
@@ -82,6 +88,31 @@ pub(super) fn check(options: &Options) -> Result<(), (Vec<&str>, String)> {
         return Err((vec!["commands", name], help));
     }
     Ok(())
+}
+
+fn check_variables(options: &Options) -> Result<(), (Vec<&str>, String)> {
+    let is_taken =
+        |name: &str| options.nodes.contains_key(name) || VARIABLES.split(' ').any(|it| it == name);
+    let mut names = options.variables.keys();
+    names.find(|name| is_taken(name) || !is_word(name)).map_or(Ok(()), |name| {
+        let help = format!(
+            "use small letters, digits and `_`, and not the name of a class or one of: {VARIABLES}"
+        );
+        Err((vec!["variables", name], help))
+    })
+}
+
+fn check_client_files(options: &Options) -> Result<(), (Vec<&str>, String)> {
+    let is_wrong = |path: &&String| path.split('/').any(|part| ["", ".."].contains(&part));
+    options
+        .client
+        .files
+        .keys()
+        .find(is_wrong)
+        .map_or(Ok(()), |path| {
+            let help = "write the relative path of a file, without `..`";
+            Err((vec!["client", "files", path], help.to_owned()))
+        })
 }
 
 /// Checks what a class waits for, and its signals. The error has the key.

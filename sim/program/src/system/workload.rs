@@ -9,6 +9,7 @@ use netsplit_workloads::calls::{self, Call, Calls, Choice, GUARANTEES, Request, 
 use super::mode::System;
 use super::options::Options;
 use super::vocabulary;
+use crate::clients::promised_model;
 use crate::values::Words;
 
 /// The draws for the operations of a run. The world has the purposes from 0 on, one for each client.
@@ -23,6 +24,13 @@ impl Choice for Options {
 
     fn guarantees(&self) -> Vec<&str> {
         self.guarantees.names()
+    }
+
+    fn consistency_models(&self) -> Vec<String> {
+        let promised =
+            promised_model(&self.client.keys).filter(|_| self.consistency_models.is_empty());
+        let all = self.consistency_models.names().into_iter().chain(promised);
+        all.map(str::to_owned).collect()
     }
 }
 
@@ -43,9 +51,11 @@ impl Options {
             for (name, _) in options.operations() {
                 if samples.iter().all(|sample| sample.name != name) {
                     let args = [None, Some(value)].map(|known| OpArgs { key, value, known });
-                    samples.extend(args.into_iter().filter_map(|it| {
-                        calls.next(name, it, 0, &mut || draws.next_draw().bits())
-                    }));
+                    samples.extend(
+                        args.into_iter().filter_map(|it| {
+                            calls.sample(name, it, &mut || draws.next_draw().bits())
+                        }),
+                    );
                 }
             }
         }

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use netsplit::{NodeId, SortedMap};
-use smallvec::{SmallVec, smallvec};
+use smallvec::SmallVec;
 
 pub use super::partition::PartitionShape;
 use crate::name::Name;
@@ -63,7 +63,7 @@ impl Zones {
 }
 
 /// List that needs no allocation in a small cluster. A fault that waits for its target is bound hundreds of times a second.
-pub(crate) type Few<T> = SmallVec<[T; 16]>;
+pub(crate) type Few<T> = SmallVec<T, 16>;
 
 /// A [`Role`](netsplit::Role) whose name may be that of a scenario.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -97,7 +97,7 @@ pub fn bind(
     draws: &mut Stream,
 ) -> Option<Vec<Vec<usize>>> {
     let mut bound: Vec<Vec<usize>> = Vec::new();
-    let mut taken: Few<bool> = smallvec![false; candidates.servers.len()];
+    let mut taken: Few<bool> = smallvec::from_elem(false, candidates.servers.len());
     let mut taken_without_classes = taken.clone();
     let mut has_all = false;
     for pass in 0..3 {

@@ -34,6 +34,7 @@ mod outline;
 mod overrides;
 mod pace;
 mod parts;
+mod paused_holders;
 mod quiet_end;
 mod refused;
 mod scale;

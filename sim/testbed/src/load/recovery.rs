@@ -173,6 +173,14 @@ impl Workload {
         Some(op)
     }
 
+    /// Makes an operation of the recovery the next of its client again.
+    pub(crate) fn repeat_recovery_op(&mut self, client: usize, op: GeneratedOp) {
+        if let Some(recovery) = &mut self.recovery {
+            recovery.pending_count += 1;
+            recovery.pending[client].push_front(op);
+        }
+    }
+
     /// Records the end of an operation in the recovery phase. A required operation that failed is generated again. An
     /// operation left over from the fault phase may end in any way.
     pub fn end_recovery_op(&mut self, client: usize, op: GeneratedOp, succeeded: bool) {

@@ -5,7 +5,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use netsplit::small_world::{Bounds, Next, Often, Question, SmallWorld};
 use netsplit::{Config, Incarnation, InjectedBug, Input, Kinds, Mode, NodeId, Process};
-use smallvec::SmallVec;
 
 use super::flush_ids;
 use super::interner::Interner;
@@ -132,7 +131,7 @@ impl<W: SmallWorld> Model<W> {
             used: UsedBudget {
                 crashes: 0,
                 doubles: 0,
-                requests: SmallVec::from_elem(0, self.requests.len()),
+                requests: smallvec::from_elem(0, self.requests.len()),
                 fired: Vec::new(),
             },
             memory: self.interners.memories.intern(W::Memory::default()),

@@ -38,7 +38,7 @@ pub(super) struct Interners<W: SmallWorld> {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct State<M: ModelMode, K> {
     /// Servers, in the order of the configuration.
-    pub(super) nodes: SmallVec<[Interned<Node<M>>; 4]>,
+    pub(super) nodes: SmallVec<Interned<Node<M>>, 4>,
     /// Messages in flight, by link. On an ordered link they keep the order in which they were sent; otherwise they are
     /// sorted by digest, so that equal states compare equal.
     pub(super) packets: Vec<Packet<M>>,
@@ -106,7 +106,7 @@ pub(super) struct UsedBudget<M: Mode> {
     pub(super) crashes: u8,
     pub(super) doubles: u8,
     /// Number of times that each request was sent.
-    pub(super) requests: SmallVec<[u8; 4]>,
+    pub(super) requests: SmallVec<u8, 4>,
     /// Number of times that each timer fired, sorted by digest of the timer.
     pub(super) fired: Vec<(M::Timer, u8)>,
 }

@@ -6,8 +6,31 @@ use serde_json::{Map, Value, json};
 use crate::modes::AnyMode;
 use crate::scenario::schema_docs::SchemaDocs;
 
-/// Schema of scenarios of these modes.
+/// Schema of scenarios of these modes. A file that extends another needs no key but its mode.
 pub fn of(modes: &[&dyn AnyMode]) -> Value {
+    let mut schema = of_whole_files(modes);
+    let required = std::mem::replace(&mut schema["required"], json!(["mode"]));
+    let of_workload =
+        std::mem::replace(&mut schema[DEFINITIONS]["Workload"]["required"], json!([]));
+    // The workloads of programs have a mix of their own.
+    let programs = modes.iter().filter(|mode| mode.info().is_supervised);
+    let is_program = Vec::from_iter(
+        programs.map(|mode| json!({ "properties": { "mode": { "const": mode.name() } } })),
+    );
+    let workload = |required| json!({ "properties": { "workload": { "required": required } } });
+    let of_whole_file = json!({
+        "required": required,
+        "if": { "anyOf": ([vec![json!(false)], is_program].concat()) },
+        "then": workload(json!(["clients", "rate"])),
+        "else": workload(of_workload),
+    });
+    // Each file has a mode, and the `if` of the top is taken for that.
+    schema["dependencies"] =
+        json!({ "mode": { "if": { "required": ["extends"] }, "else": of_whole_file } });
+    schema
+}
+
+fn of_whole_files(modes: &[&dyn AnyMode]) -> Value {
     let mut schema = common();
     let names: Vec<&str> = modes.iter().map(|mode| mode.name()).collect();
     let narrowed = |mode: &&dyn AnyMode| {
@@ -24,7 +47,7 @@ pub fn of(modes: &[&dyn AnyMode]) -> Value {
 
 /// Documentation of the keys of scenarios of these modes.
 pub fn docs(modes: &[&dyn AnyMode]) -> SchemaDocs {
-    SchemaDocs::new(of(modes))
+    SchemaDocs::new(of_whole_files(modes))
 }
 
 /// Replacements of a mode for the definitions below a part of the schema.

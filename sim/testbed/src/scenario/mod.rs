@@ -61,6 +61,7 @@ impl<M: Mode> Scenario<M> {
         contract: fn(&Config<M>) -> Contract,
     ) -> Result<Scenario<M>, ScenarioError> {
         let (file, mut options) = file::read(source)?;
+        file.refuse_extends(source)?;
         let mut values = options::read::<M>(options.as_mut())?;
         let at_nodes = |why| ScenarioError::new(source, Some(file.nodes.span()), why);
         let mut mode = ModeInfo::of::<M>();

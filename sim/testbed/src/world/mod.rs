@@ -206,6 +206,7 @@ impl<'a, M: Mode> World<'a, M> {
             booting: false,
             failed_writes: 0,
             probed: Probed::default(),
+            follow_ups: Default::default(),
         };
         if let Scheduler::External(_) = nodes.events {
             env.network.use_external();

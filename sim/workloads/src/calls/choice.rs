@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use netsplit::kv::{self, KvCall, Revision};
 use netsplit::{
-    ClientHistory, Config, CustomGuarantee, Guarantee, Judgement, NodeId, OpArgs, Protocol,
+    ClientHistory, Config, CustomGuarantee, Guarantee, Judgement, NodeId, OpArgs, OpKind, Protocol,
 };
-use netsplit_histories::{Datum, Op};
+use netsplit_histories::Op;
 
 use super::call::{Call, sized};
 use super::exchange::{Calls, Request, Response, seen};
@@ -45,6 +45,9 @@ pub trait Choice {
     /// The names of the guarantees.
     fn guarantees(&self) -> Vec<&str>;
 
+    /// The consistency models that its transactions satisfy; none for the strongest.
+    fn consistency_models(&self) -> Vec<String>;
+
     /// Whether it has a name in place of guarantees.
     fn names_workload(&self) -> bool {
         !self.workload_name().is_empty()
@@ -55,7 +58,9 @@ pub trait Choice {
         let implied = self.guarantees().into_iter().find_map(workload_of);
         let names = [self.workload_name(), implied.unwrap_or(STORE)];
         let found = names.into_iter().find_map(|name| find_generated(name).ok());
-        found.expect("the list has the workload of each guarantee")
+        found
+            .expect("the list has the workload of each guarantee")
+            .outside_maelstrom()
     }
 
     /// The operations of its workload, with their names in the scenario. With `guarantees`, each read is called `get`.
@@ -82,6 +87,8 @@ pub fn check_choice(options: &impl Choice) -> Result<(), (&'static str, String)>
     let names = options.guarantees();
     if options.names_workload() {
         find_generated(options.workload_name()).map_err(|help| ("workload", help))?;
+        (options.workload().validate(&rules(options)))
+            .map_err(|help| ("consistency_models", help))?;
         let help = "leave it out: a `workload` has its own";
         return names
             .is_empty()
@@ -103,6 +110,14 @@ pub fn check_choice(options: &impl Choice) -> Result<(), (&'static str, String)>
         None => return Ok(()),
     };
     Err(("guarantees", help))
+}
+
+fn rules(options: &impl Choice) -> CheckOptions {
+    CheckOptions {
+        replicas_agree: true,
+        consistency_models: options.consistency_models(),
+        ..CheckOptions::default()
+    }
 }
 
 /// Real servers name no revisions, so only values are compared.
@@ -135,10 +150,7 @@ pub fn built_in<P: Calling>(options: &impl Choice) -> Vec<Guarantee<P>> {
 /// all if there are none.
 pub fn custom<P: Calling>(options: &impl Choice, asked: &[char]) -> Vec<CustomGuarantee<P>> {
     let names = options.guarantees();
-    let check = CheckOptions {
-        replicas_agree: true,
-        ..CheckOptions::default()
-    };
+    let check = rules(options);
     let of_guarantee = |&(name, workload): &(&'static str, &str)| match name {
         REPLICAS_AGREE => {
             let about = "in the end every server returns the same value for each key";
@@ -154,7 +166,7 @@ pub fn custom<P: Calling>(options: &impl Choice, asked: &[char]) -> Vec<CustomGu
     let chosen = GUARANTEES.iter().filter(|it| names.contains(&it.0));
     let named = find_generated(options.workload_name())
         .ok()
-        .map(|it| it.guarantee(it.name, check.clone(), seen));
+        .map(|it| options.workload().guarantee(it.name, check.clone(), seen));
     let all = chosen
         .filter_map(of_guarantee)
         .chain(named.map(CustomGuarantee::essential));
@@ -180,9 +192,11 @@ fn final_read(options: &impl Choice, letters: Vec<char>) -> Box<FinalRead> {
         let op = Op {
             f: operation.name,
             key: (workload.keys != Keys::InValue).then_some(key.0.into()),
-            value: Datum::Nil,
+            value: workload.final_value.into(),
         };
-        Some(Request::Call(Call::new(name, workload, op), Some(server)))
+        // Not every server takes a write, such as a dequeue.
+        let server = (operation.kind == OpKind::Read).then_some(server);
+        Some(Request::Call(Call::new(name, workload, op), server))
     })
 }
 
@@ -217,7 +231,7 @@ fn sample<P: Calling<Options: Choice>>(config: &Config<P>, name: &str, args: OpA
         .into_iter()
         .chain(config.options.operations().map(|it| it.0));
     let call = names
-        .find_map(|name| calls.next(name, args, 0, &mut || netsplit::hash::mix(args.value.name)));
+        .find_map(|name| calls.sample(name, args, &mut || netsplit::hash::mix(args.value.name)));
     Request::Call(
         call.expect("a workload with a generator has an operation"),
         None,

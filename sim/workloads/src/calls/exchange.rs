@@ -29,8 +29,6 @@ pub enum Response {
         value: Datum,
         /// The size of the value of a register.
         bytes: u32,
-        /// What servers have pushed to the client since its last such response.
-        events: Vec<Op>,
     },
     /// The server has taken a write, and does not say whether it is done. The client is served, and the outcome is unknown.
     Accepted,
@@ -67,8 +65,36 @@ impl Calls {
         client: usize,
         draws: &mut dyn FnMut() -> u64,
     ) -> Option<Call> {
-        let &(name, f) = self.names.iter().find(|(own, _)| *own == name)?;
-        let op = self.generator.named(f, args, client, draws)?;
+        let op = self.generator.asked(self.f(name)?, args, client, draws)?;
+        self.call(op, args)
+    }
+
+    /// An operation of this name, whatever a client would do now.
+    pub fn sample(
+        &mut self,
+        name: &str,
+        args: OpArgs,
+        draws: &mut dyn FnMut() -> u64,
+    ) -> Option<Call> {
+        let op = self.generator.named(self.f(name)?, args, 0, draws)?;
+        self.call(op, args)
+    }
+
+    /// Takes the end of an operation of the client at this place.
+    pub fn learn(&mut self, client: usize, call: &Call, outcome: &Outcome<Response>) {
+        let result = match outcome {
+            Outcome::Ok(Response::Found { value, .. }) => Some(value),
+            _ => None,
+        };
+        self.generator.learn(client, &call.op, result);
+    }
+
+    fn f(&self, name: &str) -> Option<&'static str> {
+        Some(self.names.iter().find(|(own, _)| *own == name)?.1)
+    }
+
+    fn call(&self, op: Op, args: OpArgs) -> Option<Call> {
+        let &(name, _) = self.names.iter().find(|(_, f)| *f == op.f)?;
         Some(Call {
             bytes: args.value.bytes,
             old_bytes: args.known.map_or(0, |value| value.bytes),
@@ -108,6 +134,15 @@ impl Request {
         Some((kv::Key(call.op.key? as u32), value))
     }
 
+    /// The final read that follows it after this response.
+    pub fn follow_up(&self, response: &Response) -> Option<Request> {
+        let (Request::Call(call, server), Response::Found { value, .. }) = (self, response) else {
+            return None;
+        };
+        let op = call.workload.follow_up(&call.op, value)?;
+        Some(Request::Call(Call { op, ..*call }, *server))
+    }
+
     /// Its operation, unless it is a command.
     pub fn call(&self) -> Option<&Call> {
         match self {
@@ -120,12 +155,8 @@ impl Request {
 /// The outcome of an operation that a client has ended so. The error says what the workload cannot understand.
 pub fn outcome(call: &Call, answer: Answer) -> Result<Outcome<Response>, String> {
     let found = |value| {
-        let (value, bytes, events) = (understood(call, value)?, 0, Vec::new());
-        Ok::<_, String>(Response::Found {
-            value,
-            bytes,
-            events,
-        })
+        let value = understood(call, with_steps(&call.op.value, value))?;
+        Ok::<_, String>(Response::Found { value, bytes: 0 })
     };
     Ok(Outcome::Ok(match answer {
         Answer::Done(value) if call.returns_value() => found(value)?,
@@ -136,6 +167,32 @@ pub fn outcome(call: &Call, answer: Answer) -> Result<Outcome<Response>, String>
         Answer::Failed => return Ok(Outcome::Failed),
         _ => return Ok(Outcome::Unknown),
     }))
+}
+
+/// The steps of a transaction in Jepsen's shape, such as `[[:append 3 1] [:r 4 nil]]`; none for any other value.
+pub fn steps(value: &Datum) -> Option<&[Datum]> {
+    let is_step = |step: &Datum| matches!(step.elements(), [f, _, _] if f.name().is_some());
+    Some(value.elements()).filter(|steps| !steps.is_empty() && steps.iter().all(is_step))
+}
+
+/// Puts the results of a transaction, one for each step, into the steps that have no value. Any other result stays as it is.
+fn with_steps(asked: &Datum, result: Datum) -> Datum {
+    let is_done = |(step, result): (&Datum, &Datum)| match (step.elements(), result.elements()) {
+        ([f, ..], [other, _, _]) => f.name() == other.name(),
+        _ => false,
+    };
+    let Some(steps) = steps(asked).filter(|steps| steps.len() == result.elements().len()) else {
+        return result;
+    };
+    let pairs = steps.iter().zip(result.elements());
+    if pairs.clone().all(is_done) {
+        return result;
+    }
+    let done = pairs.map(|(step, result)| match step.elements() {
+        [f, key, Datum::Nil] => [f, key, result].map(Datum::clone).into(),
+        _ => step.clone(),
+    });
+    done.collect()
 }
 
 /// A result in the form that the workload expects. Servers write numbers as digits, sets as texts, and nothing for a counter at 0.
@@ -198,15 +255,7 @@ pub(super) fn seen<'a>(request: &'a Request, response: Option<&'a Response>) -> 
         Some(Response::Found { .. } | Response::Mismatch) => Outcome::Failed,
         _ => Outcome::Unknown,
     };
-    let mut seen = Seen::new(&call.op, outcome);
-    if let Some(Response::Found { events, .. }) = response
-        && !events.is_empty()
-    {
-        let step = |it: &Op| Datum::from([Datum::Keyword(it.f), it.key.into(), it.value.clone()]);
-        seen.parts
-            .push(("events", events.iter().map(step).collect()));
-    }
-    Some(seen)
+    Some(Seen::new(&call.op, outcome))
 }
 
 impl fmt::Display for Request {
@@ -240,6 +289,15 @@ mod tests {
     use super::*;
 
     #[test]
+    fn results_fill_the_reads_of_a_transaction() {
+        let json = |text| Datum::from_json(text).unwrap();
+        let asked = json(r#"[["append", 1, 5], ["r", 2, null]]"#);
+        let done = json(r#"[["append", 1, 5], ["r", 2, [6, 7, 8]]]"#);
+        assert_eq!(with_steps(&asked, json("[1, [6, 7, 8]]")), done);
+        assert_eq!(with_steps(&asked, done.clone()), done);
+    }
+
+    #[test]
     fn result_gets_the_form_of_its_workload() {
         for (workload, found, expected) in [
             ("register", r#""7xx""#, Some("7")),
@@ -250,6 +308,16 @@ mod tests {
             ("g-set", "4", Some("[4]")),
             ("g-counter", "null", Some("0")),
             ("g-counter", r#""many""#, None),
+            (
+                "bank",
+                r#"[["7", "-3"], [1, 3]]"#,
+                Some(r#"{"0":0,"1":3,"2":0,"3":0,"4":0,"5":0,"6":0,"7":-3}"#),
+            ),
+            (
+                "bank",
+                r#"[null, "2"]"#,
+                Some(r#"{"0":0,"1":2,"2":0,"3":0,"4":0,"5":0,"6":0,"7":0}"#),
+            ),
         ] {
             let call = Call::sample(workload, "read");
             let result = understood(&call, Datum::from_json(found).unwrap());
@@ -259,21 +327,5 @@ mod tests {
                 "{found}"
             );
         }
-    }
-
-    #[test]
-    fn checker_sees_the_events_that_came_before_a_response() {
-        let request = Request::Call(Call::sample("register", "read"), None);
-        let (f, key, value) = ("change", Some(3), Datum::Int(7));
-        let response = Response::Found {
-            value: Datum::Nil,
-            bytes: 0,
-            events: vec![Op { f, key, value }],
-        };
-        let parts = seen(&request, Some(&response)).unwrap().parts;
-        assert_eq!(
-            (parts[0].0, &*parts[0].1.json()),
-            ("events", r#"[["change",3,7]]"#)
-        );
     }
 }

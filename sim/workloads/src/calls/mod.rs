@@ -10,5 +10,5 @@ pub use self::choice::{
     Calling, Choice, GUARANTEES, REPLICAS_AGREE, built_in, check_choice, custom, kv_view,
     operations,
 };
-pub use self::exchange::{Calls, Request, Response, outcome};
+pub use self::exchange::{Calls, Request, Response, outcome, steps};
 pub use self::observers::{Look, Observers};

@@ -170,6 +170,24 @@ impl<'c, 'a> Call<'c, 'a> {
         Ok(elements.transpose()?.map(numbers))
     }
 
+    /// The entries of a log, each a position and a value.
+    pub(crate) fn entries(
+        &self,
+        list: &Form<'a>,
+        words: &mut Words,
+        expected: &str,
+    ) -> Result<Vec<(i64, u64)>, ScenarioError> {
+        let example = "[[1 7] [2 8]]";
+        let entry = |pair: &Form<'a>| match pair.pair() {
+            Some((position, value)) => Ok((self.integer(position)?, words.number(value))),
+            None => Err(self.refuse(pair, expected, example)),
+        };
+        self.elements(list, expected, example)?
+            .iter()
+            .map(entry)
+            .collect()
+    }
+
     /// The steps of a transaction.
     pub(crate) fn steps<'f>(
         &self,

@@ -59,6 +59,8 @@ enum Feature {
     RepeatedWrite,
     /// An operation is neither one step that writes 1 nor steps that read.
     NoLongFork,
+    /// An `acquire` returned a number, or a `send` or `poll` was invoked with one.
+    Position,
 }
 
 /// The key and the value, if this may be a pair of them. Two steps of a transaction are none.
@@ -110,6 +112,10 @@ impl<'a> Sink<'a> for Profile<'a> {
                 self.note(Feature::Collection, true)
             }
             ("read", _, Some(FormKind::Plain(_))) => self.note(Feature::Number, true),
+            ("acquire", _, Some(FormKind::Plain(text)))
+            | ("send" | "poll", FormKind::Plain(text), _) => {
+                self.note(Feature::Position, text.parse::<i64>().is_ok())
+            }
             ("read", _, Some(FormKind::Map(_))) => self.note(Feature::Map, true),
             _ => {}
         }
@@ -218,6 +224,12 @@ impl<'a> Profile<'a> {
         let named = |fit: Fit| Vec::from_iter(fit.iter().flat_map(|name| find(name)));
         if self.has_step(&["send", "poll"]) {
             return vec![named(&["kafka"])];
+        }
+        if let Some(fit) = named(&["lock", "log"])
+            .into_iter()
+            .find(|it| self.has(Feature::Position) && within(it))
+        {
+            return vec![vec![fit]];
         }
         if self.has_steps_only() {
             return self.transactions().into_iter().map(named).collect();

@@ -1,15 +1,76 @@
 //! `bank`: `transfer` of `{:from 0, :to 1, :amount 5}`, and `read` of all balances.
+//!
+//! The accounts of a run begin at 0 and may be overdrawn, so a system needs no setup. An account that a read lacks is at 0.
 
+use netsplit::SortedMap;
 use netsplit_checkers::bank::{self, Input, Options, Output};
 
 use super::*;
 
+const ACCOUNTS: u64 = 8;
+const MAX_AMOUNT: u64 = 100;
+
+const TRANSFER: Operation =
+    Operation::write("transfer", "move an amount between two accounts", |turn| {
+        let from = turn.below(ACCOUNTS);
+        let (to, amount) = (
+            (from + 1 + turn.below(ACCOUNTS - 1)) % ACCOUNTS,
+            1 + turn.below(MAX_AMOUNT),
+        );
+        let parts = [("from", from), ("to", to), ("amount", amount)];
+        Datum::Map(
+            parts
+                .map(|(name, number)| (Datum::Keyword(name), number.into()))
+                .into(),
+        )
+    })
+    .with_fields(|transfer| {
+        ["from", "to", "amount"]
+            .into_iter()
+            .zip(transfer.entries().iter().map(|it| it.1.clone()))
+            .collect()
+    });
+
+const BALANCES: Reply = Reply {
+    expected: "the balances of the accounts 0 to 7: a map, pairs of an account and its balance, or a list",
+    read: |_, result| all_balances(&result),
+    ..Reply::ANY
+};
+
+fn all_balances(result: &Datum) -> Option<Datum> {
+    if !matches!(result, Datum::Nil | Datum::List(_) | Datum::Map(_)) {
+        return None;
+    }
+    let listed = (0..)
+        .zip(result.elements())
+        .map(|(place, item)| match item.elements() {
+            [account, balance] => (account.clone(), balance),
+            _ => (Datum::Int(place), item),
+        });
+    let mut balances = SortedMap::from_iter((0..ACCOUNTS).map(|account| (account, 0)));
+    for (account, balance) in listed.chain(result.entries().iter().map(|it| (it.0.clone(), &it.1)))
+    {
+        let account = account.natural().or_else(|| account.name()?.parse().ok())?;
+        balances.insert(account, balance.int().or(balance.is_nil().then_some(0))?);
+    }
+    Some(Datum::Map(
+        balances
+            .into_iter()
+            .map(|it| (it.0.into(), it.1.into()))
+            .collect(),
+    ))
+}
+
 pub(crate) static BANK: Workload = Workload {
+    keys: Keys::InValue,
     flags: &["--negative-balances", "--total-amount"],
     ..Workload::new(
         "bank",
         "Transfers keep the total of all accounts",
-        &[Operation::recorded("transfer"), Operation::recorded("read")],
+        &[
+            TRANSFER,
+            Operation::read("read", "read all accounts at once", BALANCES),
+        ],
         check,
     )
 };
@@ -44,8 +105,9 @@ fn convert(call: &Call<'_, '_>, words: &mut Words) -> Conversion<Input, Output> 
 
 fn check(history: &mut Check<'_, '_>) -> Checked {
     let mut options = Options::default();
-    options.total = history.options.total_amount;
-    options.negative_balances = history.options.negative_balances;
+    let is_ours = history.options.settings.is_of_netsplit;
+    options.total = history.options.total_amount.or(is_ours.then_some(0));
+    options.negative_balances = history.options.negative_balances || is_ours;
     let guarantee = match options.negative_balances {
         true => "every read has the same total",
         false => "every read has the same total, and no balance is negative",

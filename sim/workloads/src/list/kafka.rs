@@ -49,13 +49,8 @@ const POLL: Operation = Operation::write(
 .returning(Reply {
     field: "msgs",
     expected: "a list of [offset, msg] for each key",
-    read: |_, logs| {
-        let is_message = |it: &Datum| matches!(it.elements(), [Datum::Int(_), Datum::Int(0..)]);
-        let logs = by_key(logs, |log| match &log {
-            Datum::Nil => Some(Datum::List(Vec::new())),
-            Datum::List(all) if all.iter().all(is_message) => Some(log),
-            _ => None,
-        });
+    read: |op, logs| {
+        let logs = by_key(logs, |log| (Reply::ENTRIES.read)(op, log));
         Some([[Datum::Keyword("poll"), logs?]].into())
     },
 })
@@ -77,6 +72,7 @@ const ASSIGN: Operation = Operation::write("assign", "choose the logs to poll", 
 
 pub(crate) static KAFKA: Workload = Workload {
     keys: Keys::InValue,
+    plain: Some(&log::LOG),
     // A client assigns when it needs keys.
     choose: Some(|turn| if turn.below(2) == 0 { "poll" } else { "send" }),
     ..Workload::new(
@@ -306,7 +302,8 @@ fn steps<'a>(
                 if matches!(polled.kind, FormKind::Map(_) | FormKind::Nil) =>
             {
                 let of_key = |(key, pairs): &(Form<'a>, Form<'a>)| {
-                    Ok((words.key_number(key), messages(call, pairs, words)?))
+                    let expected = "pairs of an offset and a message";
+                    Ok((words.key_number(key), call.entries(pairs, words, expected)?))
                 };
                 Step::Poll(
                     polled
@@ -320,21 +317,4 @@ fn steps<'a>(
         });
     }
     Ok(steps)
-}
-
-/// The offsets and messages that a poll returned for a key.
-fn messages<'a>(
-    call: &Call<'_, 'a>,
-    pairs: &Form<'a>,
-    words: &mut Words,
-) -> Result<Vec<(i64, u64)>, ScenarioError> {
-    let (expected, example) = ("pairs of an offset and a message", "[[0 7] [1 8]]");
-    let message = |pair: &Form<'a>| match pair.pair() {
-        Some((offset, message)) => Ok((call.integer(offset)?, words.number(message))),
-        None => Err(call.refuse(pair, expected, example)),
-    };
-    call.elements(pairs, expected, example)?
-        .iter()
-        .map(message)
-        .collect()
 }

@@ -1,17 +1,57 @@
 //! `long-fork`: transactions of one step `[:w k 1]`, or of steps `[:r k v]` for a group of keys.
 
+use netsplit::OpKind;
 use netsplit_checkers::long_fork::{self, Input, Options, Output};
 
+use super::transactions::{done_steps, txn};
 use super::*;
 
 const EXAMPLE: &str = "[[:w 3 1]] and [[:r 2 nil] [:r 3 1]]";
 
+/// The number of keys in a group.
+const GROUP: u64 = 2;
+
+const fn operation(
+    name: &'static str,
+    kind: OpKind,
+    about: &'static str,
+    steps: fn(&mut Turn<'_>) -> Datum,
+) -> Operation {
+    let mut operation = txn(about, steps, |op, result| {
+        done_steps(op, &result, |it| it.natural().is_some())
+    })
+    .of_kind(kind);
+    operation.name = name;
+    operation
+}
+
+const WRITE: Operation = operation("write", OpKind::Write, "write a new key", |turn| {
+    [[Datum::Keyword("w"), turn.count().into(), Datum::Int(1)]].into()
+});
+
+/// Only the groups that are being written can fork.
+const READ: Operation = operation(
+    "read",
+    OpKind::Read,
+    "read a group of keys in one transaction",
+    |turn| {
+        let (recent, first) = (
+            turn.counted().saturating_sub(turn.below(2 * GROUP)),
+            turn.below(GROUP),
+        );
+        let keys = (0..GROUP).map(|place| recent / GROUP * GROUP + (first + place) % GROUP);
+        keys.map(|key| [Datum::Keyword("r"), key.into(), Datum::Nil])
+            .collect()
+    },
+);
+
 pub(crate) static LONG_FORK: Workload = Workload {
+    keys: Keys::InValue,
     flags: &["--group-size"],
     ..Workload::new(
         "long-fork",
         "All reads of a group of keys agree on the order of its writes",
-        &[Operation::recorded("write"), Operation::recorded("read")],
+        &[WRITE, READ],
         check,
     )
 };

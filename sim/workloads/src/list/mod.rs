@@ -34,8 +34,11 @@ workloads! {
     counter: COUNTER, G_COUNTER, PN_COUNTER;
     bank: BANK;
     mutex: MUTEX;
+    lock: LOCK;
+    watch: WATCH;
     total_queue: TOTAL_QUEUE;
     kafka: KAFKA;
+    log: LOG;
     long_fork: LONG_FORK;
     multi_register: MULTI_REGISTER;
     echo: ECHO;

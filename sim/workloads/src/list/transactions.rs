@@ -7,7 +7,7 @@ use super::*;
 
 const OTHER_STEPS: &str = "the steps that were asked for, where a response has others";
 
-const fn txn(
+pub(super) const fn txn(
     about: &'static str,
     steps: fn(&mut Turn<'_>) -> Datum,
     read: fn(&Op, Datum) -> Option<Datum>,
@@ -81,7 +81,7 @@ fn is_list(read: &Datum) -> bool {
 }
 
 /// The steps of a result, if they are those that were asked for. `is_read` tells what a read may return besides nil.
-fn done_steps(op: &Op, result: &Datum, is_read: fn(&Datum) -> bool) -> Option<Datum> {
+pub(super) fn done_steps(op: &Op, result: &Datum, is_read: fn(&Datum) -> bool) -> Option<Datum> {
     let step = |(asked, done): (&Datum, &Datum)| {
         let ([name, key, value], [done, done_key, found]) = (asked.elements(), done.elements())
         else {

@@ -108,7 +108,7 @@ struct Frame {
 struct Stuck {
     done: u32,
     writer: u32,
-    open: SmallVec<[u32; SHOWN]>,
+    open: SmallVec<u32, SHOWN>,
     awaited: Option<u32>,
 }
 
@@ -389,7 +389,7 @@ impl Search {
             return;
         }
         let required = |index: &u32| self.steps[*index as usize].required;
-        let mut open: SmallVec<[u32; SHOWN]> =
+        let mut open: SmallVec<u32, SHOWN> =
             self.events.open().filter(required).take(SHOWN).collect();
         if let Some(last) = self.events.first_return()
             && !open.contains(&last)

@@ -1,5 +1,6 @@
 //! Each checker against a brute-force search on small histories, and a history for each anomaly.
 
+mod coordination;
 mod counters;
 mod kafka;
 mod linearizable;

@@ -71,7 +71,7 @@ fn chosen_step(run: &Run, steps: &Steps, asked: Option<u64>) -> Result<u64, Repo
                 help = help,
                 "the run has {} steps, and so no step {number}",
                 run.events
-            )
+            );
         }
         None => {
             let help = "name one, as in --debug 17; --source shows their numbers";
@@ -79,7 +79,7 @@ fn chosen_step(run: &Run, steps: &Steps, asked: Option<u64>) -> Result<u64, Repo
                 help = help,
                 "seed {} passes, so no step is accused",
                 run.seed
-            )
+            );
         }
     }
 }
@@ -144,9 +144,12 @@ fn run_debugger(place: Option<&str>, program: &[PathBuf]) -> Result<u8, Report> 
     match status {
         Ok(_) => Ok(SUCCESS),
         Err(error) if error.kind() == ErrorKind::NotFound => {
-            miette::bail!(help = help, "there is no `{name}`")
+            miette::bail!(help = help, "there is no `{name}`");
         }
-        Err(error) => miette::bail!(help = help, "`{name}` does not start: {error}"),
+        Err(error) => Err(miette::miette!(
+            help = help,
+            "`{name}` does not start: {error}"
+        )),
     }
 }
 

@@ -134,12 +134,12 @@ fn resume(
         let mut file = OpenOptions::new().read(true).write(true).open(path)?;
         file.set_len(file.metadata()?.len().saturating_sub(read.cut_bytes))?;
         let end = file.seek(SeekFrom::End(0))?;
-        let mut last = [b'\n'];
+        let mut last = *b"\n";
         if end > 0 {
             file.seek(SeekFrom::End(-1))?;
             file.read_exact(&mut last)?;
         }
-        if last != [b'\n'] {
+        if last != *b"\n" {
             file.write_all(b"\n")?;
         }
         Ok(file)

@@ -13,6 +13,16 @@ impl openraft::Instant for Instant {
     fn now() -> Instant {
         Instant(time::Instant::now())
     }
+
+    #[cfg(not(feature = "alpha_37"))]
+    fn checked_add(&self, duration: Duration) -> Option<Instant> {
+        self.0.checked_add(duration).map(Instant)
+    }
+
+    #[cfg(not(feature = "alpha_37"))]
+    fn checked_sub(&self, duration: Duration) -> Option<Instant> {
+        self.0.checked_sub(duration).map(Instant)
+    }
 }
 
 impl Add<Duration> for Instant {

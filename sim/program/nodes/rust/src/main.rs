@@ -9,6 +9,7 @@
 
 mod chance;
 mod counter;
+mod document;
 mod echo;
 mod kafka;
 mod lin_kv;
@@ -21,6 +22,7 @@ mod unique_ids;
 
 use std::process::ExitCode;
 
+use document::Bug;
 use store::Store;
 
 fn main() -> ExitCode {
@@ -53,6 +55,12 @@ fn main() -> ExitCode {
         ["txn-list-append" | "txn-rw-register", "no-rollback"] => {
             txn::serve(Store::LINEARIZABLE, true)
         }
+        ["long-fork"] => txn::serve(Store::LINEARIZABLE, false),
+        ["long-fork", "blind-write"] => txn::serve(Store::BLIND, false),
+        ["bank" | "queue" | "lock" | "watch" | "log"] => document::serve(Store::LINEARIZABLE, None),
+        ["queue" | "lock" | "watch" | "log", "blind-write"] => document::serve(Store::BLIND, None),
+        ["bank", "half-transfer"] => document::serve(Store::LINEARIZABLE, Some(Bug::HalfTransfer)),
+        ["lock", "unfenced"] => document::serve(Store::LINEARIZABLE, Some(Bug::Unfenced)),
         ["misbehave", "no-json"] => misbehave::no_json(),
         ["misbehave", "no-init-ok"] => misbehave::no_init_ok(),
         ["misbehave", "crash"] => misbehave::crash(),

@@ -16,6 +16,7 @@ use std::env;
 use std::process::ExitCode;
 
 use libtest_mimic::{Arguments, Trial};
+use netsplit_testbed::AnyMode;
 
 /// The variable that makes this program the command line, in its child processes too.
 const AS_COMMAND_LINE: &str = "NETSPLIT_TEST_AS_COMMAND_LINE";
@@ -38,7 +39,9 @@ use trials;
 
 fn main() -> ExitCode {
     if env::var_os(AS_COMMAND_LINE).is_some() {
-        let modes = [netsplit_program::MODE, netsplit_program::SYSTEM];
+        static SYSTEM: &dyn AnyMode =
+            &netsplit_program::system_with_files(|| systems::built_in().into());
+        let modes = [netsplit_program::MODE, SYSTEM];
         return netsplit_cli::main(&modes, &systems::built_in());
     }
     let modules = [

@@ -6,11 +6,12 @@ use crate::scenario::Scenario;
 use crate::trial;
 
 const PARTITION: &str = "{ at = '500ms', for = '1s', partition = 'one' }";
+const PAUSES: &str = "{ at = '100ms..900ms', every = '3s', for = '2500ms', pause = 'c1' }";
 const DUPLICATES: &str =
     "{ at = '0s', for = '2s', flaky_link = { from = 'all', to = 'all', duplicate = 0.5 } }";
 
-/// Bugs, each with the anomaly that it causes. Each of Maelstrom's ten workloads has one.
-const BUGS: [(Scenario, &str); 15] = [
+/// Bugs, each with the anomaly that it causes. Each of Maelstrom's ten workloads has one, and so has each further kind.
+const BUGS: [(Scenario, &str); 22] = [
     (Scenario::of("echo truncates"), "wrong-echo"),
     (Scenario::of("unique-ids no-name"), "duplicate-id"),
     (
@@ -50,6 +51,26 @@ const BUGS: [(Scenario, &str); 15] = [
     ),
     (Scenario::of("txn-rw-register no-rollback"), "G1a"),
     (Scenario::of("lin-kv unreplicated"), "not-linearizable"),
+    (Scenario::of("bank half-transfer").busy(), "wrong-total"),
+    (Scenario::of("long-fork blind-write").busy(), "long-fork"),
+    (Scenario::of("queue blind-write").busy(), "lost"),
+    (
+        Scenario::of("log blind-write").busy(),
+        "inconsistent-offsets",
+    ),
+    (
+        Scenario::of("watch blind-write").busy(),
+        "inconsistent-revisions",
+    ),
+    (Scenario::of("lock blind-write").busy(), "duplicate-token"),
+    (
+        Scenario {
+            clients: 2,
+            duration: "12s",
+            ..Scenario::of("lock unfenced").with_faults(PAUSES)
+        },
+        "stale-write",
+    ),
 ];
 
 /// Only the supervisor's choice of threads separates the two variants.

@@ -14,7 +14,7 @@ impl Client for Lines {
     fn invoke(&mut self, op: &Op, io: &mut Io<'_>) {
         match op.f {
             "put" => self.0.send("begin\n", io),
-            _ => self.0.subscribe("watch\n", io),
+            _ => drop(self.0.subscribe("watch\n", io)),
         }
     }
 
@@ -29,11 +29,7 @@ impl Client for Lines {
         for line in text.lines() {
             match (line.strip_prefix("token "), line.parse::<i64>()) {
                 (Some(token), _) => self.0.send(format!("commit {token}\n"), io),
-                (_, Ok(value)) => io.report(Op {
-                    f: "change",
-                    key: None,
-                    value: value.into(),
-                }),
+                (_, Ok(value)) => io.effects.stdin += &format!("change {value}"),
                 _ => io.end(Answer::Done(Datum::Nil), line),
             }
         }
@@ -81,7 +77,7 @@ impl<C: Client> Host<C> {
             Departure::Segment(id, segment) => format!("{id} {segment:?}"),
             other => format!("{other:?}"),
         });
-        let events = effects.events.iter().map(Op::to_string);
+        let events = Some(effects.stdin.clone()).filter(|it| !it.is_empty());
         let answer = effects.answer.as_ref().map(|it| format!("{:?}", it.0));
         self.open.take_if(|_| answer.is_some());
         Vec::from_iter(sent.chain(events).chain(answer)).join(", ")

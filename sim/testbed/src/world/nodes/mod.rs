@@ -9,7 +9,7 @@ pub(crate) mod meter;
 pub(super) mod node;
 mod participant;
 pub(super) mod probed;
-mod replica_reads;
+pub(super) mod replica_reads;
 pub(super) mod rewrites;
 mod sites;
 mod views;
@@ -68,6 +68,7 @@ pub(crate) struct Nodes<'a, M: Mode> {
     /// Number of nested steps that report a failed write.
     pub(crate) failed_writes: u8,
     pub(crate) probed: probed::Probed,
+    pub(crate) follow_ups: replica_reads::FollowUps<M::Request>,
 }
 
 impl<M: Mode> Nodes<'_, M> {
@@ -128,9 +129,9 @@ impl<M: Mode> Nodes<'_, M> {
         servers: &[NodeId],
     ) -> Option<M::Request> {
         let (config, args) = (&self.scenario.config, generated.args);
-        let at_replica = generated.replica;
-        if let Some(request) =
-            at_replica.and_then(|it| replica_reads::request(config, args.key, it))
+        if let Some(replica) = generated.replica
+            && let Some(request) = (self.follow_ups.next(args.key, replica))
+                .or_else(|| replica_reads::request(config, args.key, replica))
         {
             return Some(request);
         }
@@ -205,6 +206,16 @@ impl<M: Mode> Nodes<'_, M> {
             && let Some((key, value)) = M::observed_value(&operation.request, response)
         {
             env.clients.workload.observe(key, value);
+        }
+        if let Some(replica) = generated.replica
+            && let (Outcome::Ok(response), Some(operation)) = (&outcome, self.history.get(op))
+            && self.follow_ups.set(
+                (generated.args.key, replica),
+                op,
+                (M::EXTRAS.follow_up)(&operation.request, response),
+            )
+        {
+            env.clients.workload.repeat_recovery_op(client, generated);
         }
         let succeeded = matches!(outcome, Outcome::Ok(_));
         self.history.end(env.now, op, outcome);
