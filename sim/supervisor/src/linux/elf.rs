@@ -2,6 +2,7 @@
 
 use std::ffi::OsStr;
 use std::fs::File;
+use std::ops::Range;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
@@ -14,6 +15,14 @@ const LONGEST_TABLE: u64 = 1 << 20;
 pub(crate) struct Elf {
     file: File,
     header: Vec<u8>,
+}
+
+/// An executable segment.
+pub(crate) struct Code {
+    pub(crate) address: u64,
+    /// Where it begins in the file.
+    pub(crate) offset: u64,
+    pub(crate) bytes: Vec<u8>,
 }
 
 /// A little-endian number of `size` bytes, or 0 beyond the end.
@@ -32,8 +41,12 @@ fn until_zero(bytes: &[u8]) -> &[u8] {
 
 impl Elf {
     pub(crate) fn open(path: &Path) -> Option<Self> {
+        Self::of(File::open(path).ok()?)
+    }
+
+    pub(crate) fn of(file: File) -> Option<Self> {
         let mut elf = Self {
-            file: File::open(path).ok()?,
+            file,
             header: Vec::new(),
         };
         elf.header = elf
@@ -73,34 +86,76 @@ impl Elf {
         )
     }
 
-    /// The executable segments, each with its address counted from the entry point.
-    pub(crate) fn code(&self) -> Vec<(u64, Vec<u8>)> {
-        let file_size = self.file.metadata().map_or(0, |it| it.len());
-        let is_code = |segment: &&[u8]| {
-            number(segment, 0, 4) == u64::from(libc::PT_LOAD)
-                && number(segment, 4, 4) & u64::from(libc::PF_X) != 0
-        };
-        let load = |segment: &[u8]| {
-            let mut bytes = vec![0; number(segment, 32, 8).min(file_size) as usize];
-            (self.file.read_exact_at(&mut bytes, number(segment, 8, 8))).ok()?;
-            let entry = number(&self.header, 24, 8);
-            Some((number(segment, 16, 8).wrapping_sub(entry), bytes))
-        };
-        let segments = self.segments().unwrap_or_default();
-        segments
-            .chunks(56)
-            .filter(is_code)
-            .filter_map(load)
+    pub(crate) fn file(&self) -> &File {
+        &self.file
+    }
+
+    pub(crate) fn entry(&self) -> u64 {
+        number(&self.header, 24, 8)
+    }
+
+    /// The headers of the segments of this type.
+    fn segments_of(&self, kind: u32) -> Vec<[u8; 56]> {
+        let all = self.segments().unwrap_or_default();
+        let all = all.as_chunks::<56>().0.iter().copied();
+        all.filter(|segment| number(segment, 0, 4) == u64::from(kind))
             .collect()
+    }
+
+    pub(crate) fn code(&self) -> Vec<Code> {
+        let file_size = self.file.metadata().map_or(0, |it| it.len());
+        let is_code = |segment: &[u8; 56]| number(segment, 4, 4) & u64::from(libc::PF_X) != 0;
+        let load = |segment: [u8; 56]| {
+            let (address, offset) = (number(&segment, 16, 8), number(&segment, 8, 8));
+            let mut bytes = vec![0; number(&segment, 32, 8).min(file_size) as usize];
+            self.file.read_exact_at(&mut bytes, offset).ok()?;
+            Some(Code {
+                address,
+                offset,
+                bytes,
+            })
+        };
+        let all = self.segments_of(libc::PT_LOAD).into_iter();
+        all.filter(is_code).filter_map(load).collect()
+    }
+
+    /// The addresses of the function around an address, by the tables for unwinding in the encoding that linkers write.
+    pub(crate) fn function_at(&self, address: u64) -> Option<Range<u64>> {
+        let loaded = self.segments_of(libc::PT_LOAD);
+        // The number of four bytes with a sign at an address.
+        let word = |address: u64| {
+            let inside = |segment| address.wrapping_sub(number(segment, 16, 8));
+            let segment = loaded
+                .iter()
+                .find(|it| inside(&it[..]) < number(*it, 32, 8))?;
+            let bytes = self.read(number(segment, 8, 8).wrapping_add(inside(segment)), 4)?;
+            Some(i64::from(number(&bytes, 0, 4) as i32))
+        };
+        let index = number(self.segments_of(libc::PT_GNU_EH_FRAME).first()?, 16, 8);
+        word(index).filter(|encodings| *encodings == 0x3b03_1b01)?;
+        // Each row has the start of a function and the place of its description, both counted from the index.
+        let cell = |row: u64, column: u64| {
+            Some(index.wrapping_add_signed(word(index.wrapping_add(12 + 8 * row + 4 * column))?))
+        };
+        let (mut low, mut high) = (0, u64::try_from(word(index.wrapping_add(8))?).ok()?);
+        while high - low > 1 {
+            let middle = low.midpoint(high);
+            (low, high) = if cell(middle, 0)? <= address {
+                (middle, high)
+            } else {
+                (low, middle)
+            };
+        }
+        let (start, range) = (cell(low, 0)?, cell(low, 1)?.wrapping_add(8));
+        let function = start..start.wrapping_add_signed(word(range.wrapping_add(4))?);
+        (range.wrapping_add_signed(word(range)?) == start && function.contains(&address))
+            .then_some(function)
     }
 
     /// The dynamic loader that the binary asks for.
     pub(crate) fn loader(&self) -> Option<PathBuf> {
-        let segments = self.segments()?;
-        let segment = segments
-            .chunks(56)
-            .find(|segment| number(segment, 0, 4) == u64::from(libc::PT_INTERP))?;
-        let name = self.read(number(segment, 8, 8), number(segment, 32, 8))?;
+        let segment = *self.segments_of(libc::PT_INTERP).first()?;
+        let name = self.read(number(&segment, 8, 8), number(&segment, 32, 8))?;
         Some(OsStr::from_bytes(until_zero(&name)).into())
     }
 

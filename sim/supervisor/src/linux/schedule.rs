@@ -404,7 +404,7 @@ impl Machine {
 
     fn on_fault(&mut self, signal: Signal) -> Result<Outcome> {
         let (registers, breakpoints) = (&self.thread().registers, &self.process().breakpoints);
-        if let Some(rdrand) = self.tracee().rdrand_at(registers, breakpoints) {
+        if let Some(rdrand) = self.tracee().rdrand_at(registers, signal, breakpoints) {
             let value = self.entropy.next();
             rdrand.complete(&mut self.thread_mut().registers, value);
             return self.continue_anywhere();

@@ -245,3 +245,37 @@ fn rdrand_follows_the_seed_also_in_a_child() {
     assert_eq!(drawn(0), drawn(0));
     assert_ne!(drawn(0), drawn(1));
 }
+
+/// Draws at six places when it is loaded. The constant has the bytes of `rdrand eax`.
+const DRAWING_LIBRARY: &str = r#"
+macro_rules! result { ($code:literal) => {{ let value: u64; unsafe { std::arch::asm!($code, out(reg) value) }; value }} }
+extern "C" fn draw() {
+    println!("{:x}", result!("mov {:e}, 0xf0c70f"));
+    for value in [result!("rdrand {}"), result!("rdseed {}"), result!("rdrand {:e}"), result!("rdseed {:e}"), result!("rdrand {}"), result!("rdseed {}")] {
+        println!("{value}");
+    }
+}
+#[used]
+#[link_section = ".init_array"]
+static ON_LOAD: extern "C" fn() = draw;
+"#;
+
+#[test]
+fn rdrand_follows_the_seed_also_in_a_library() {
+    let folder = Folder::new();
+    let source = folder.executable("draw.rs", DRAWING_LIBRARY.as_bytes());
+    let mut rustc = std::process::Command::new("rustc");
+    let built = rustc
+        .args(["--crate-type=cdylib", "--out-dir", folder.text()])
+        .arg(source);
+    assert!(built.status().unwrap().success());
+    let script = format!("LD_PRELOAD={}/libdraw.so /bin/true", folder.text());
+    let [first, again, other] =
+        [0, 0, 1].map(|seed| Run::new(&shell(&script), &start(seed)).stdout);
+    assert_eq!(first, again);
+    let same = first.lines().zip(other.lines()).filter(|(a, b)| a == b);
+    assert_eq!(
+        (Vec::from_iter(same), first.lines().count()),
+        (vec![("f0c70f", "f0c70f")], 7)
+    );
+}

@@ -22,9 +22,7 @@ use crate::linux::launch::{self, Invocation};
 use crate::linux::lookup::{Found, OWN_PROGRAM, OWN_PROGRAM_DESCRIPTOR};
 use crate::linux::process::{Exit, Thread};
 use crate::linux::templates::Shim;
-use crate::linux::x86_64::{
-    SCRATCH, SCRATCH_LINE, SCRATCH_LIST, SCRATCH_LIST_WORDS, breakpoints_for,
-};
+use crate::linux::x86_64::{SCRATCH, SCRATCH_LINE, SCRATCH_LIST, SCRATCH_LIST_WORDS};
 
 /// The kernel's limit for an argument of `execve`.
 const LONGEST_ARGUMENT: usize = 1 << 17;
@@ -244,8 +242,7 @@ impl Machine {
         // Go uses no `rdrand`, and is spared the trap of `cpuid`, which doubles the cost of a stop in a virtual machine.
         self.process_mut().breakpoints.clear();
         if let Some(elf) = elf.filter(|_| !self.process().is_go) {
-            self.process_mut().breakpoints = breakpoints_for(&link, &elf, entry)?;
-            self.tracee().set_breakpoints(&self.process().breakpoints);
+            self.process_mut().breakpoints = self.tracee().trap_rdrand(&elf, entry)?;
             self.tracee().trap_cpuid()?;
         }
         Ok(())

@@ -7,6 +7,7 @@ use nix::libc;
 
 use super::{Answer, Outcome, Request, has, value};
 use crate::linux::Machine;
+use crate::linux::elf::Elf;
 use crate::linux::failure::{Result, fail};
 use crate::linux::objects::{Device, Kind};
 use crate::linux::overlay::{Content, OpenFile};
@@ -53,7 +54,17 @@ impl Machine {
             number: libc::SYS_mmap,
             arguments: [address, length, protection, flags, descriptor, offset],
         };
-        self.tracee().map_memory(call, length).map(Outcome::Return)
+        let mapped = self.tracee().map_memory(call, length)?;
+        let is_code = has(protection, libc::PROT_EXEC) && !has(flags, libc::MAP_SHARED);
+        if is_code
+            && descriptor != u64::MAX
+            && let Kind::File(open) = &self.object(number)?.kind
+            && let Some(library) = Elf::of(open.file.try_clone()?)
+        {
+            let part = offset..offset.saturating_add(length);
+            self.tracee().trap_mapped_rdrand(&library, part, mapped)?;
+        }
+        Ok(Outcome::Return(mapped))
     }
 
     /// Notes a mapping of the file behind a descriptor: it may be code, or change the file without a call.

@@ -17,7 +17,6 @@ use super::tracee::{Tracee, lost};
 
 pub(crate) use frame::{Frame, SignalInfo};
 pub(crate) use instructions::Instruction;
-pub(crate) use rdrand::breakpoints_for;
 pub(crate) use registers::{Call, Registers, Vectors};
 pub(crate) use vdso::{CLOCK_STEP_NS, SYS_CLOCK_POLLED, WALL_CLOCKS};
 

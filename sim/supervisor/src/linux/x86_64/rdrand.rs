@@ -1,25 +1,33 @@
-//! Answers `rdrand` and `rdseed` in a program that uses them without asking [`cpuid`](super::cpuid) first.
+//! Answers `rdrand` and `rdseed`, which no kernel can make fault. Not every program asks [`cpuid`](super::cpuid) first, and not every
+//! processor can trap that.
 //!
-//! No kernel can make them fault. So the code of the program's binary is searched for their bytes, and the processor's four
-//! breakpoints are put there. Those change no code, and do nothing where the bytes are only a part of another instruction.
+//! The code of a binary or library is searched for their bytes. Where the function around them decodes to such an instruction, a byte is
+//! changed in memory, which makes it the invalid `ud1` with the same operand. Bytes outside any known function may be data. For the first
+//! four of those in a binary, the processor's breakpoints are set, which change nothing.
 
 use std::collections::BTreeMap;
 use std::mem::offset_of;
+use std::ops::Range;
 use std::os::unix::fs::MetadataExt;
-use std::path::Path;
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 
+use iced_x86::{Decoder, DecoderOptions, Mnemonic};
 use nix::libc;
 use nix::sys::ptrace::{self, AddressType};
+use nix::sys::signal::Signal;
 
 use super::Registers;
-use crate::linux::elf::Elf;
+use crate::linux::elf::{Code, Elf};
 use crate::linux::failure::Result;
-use crate::linux::tracee::Tracee;
+use crate::linux::tracee::{Tracee, lost};
 
 const BREAKPOINTS: usize = 4;
 /// The debug register that turns them on.
 const CONTROL: usize = 7;
+
+/// The byte behind `0f` in the two instructions, and in `ud1`.
+const OPCODE: u8 = 0xc7;
+const INVALID: u8 = 0xb9;
 
 const OPERAND_SIZE: u8 = 0x66;
 /// The arithmetic flags. Of them the carry says that there is a value, and the others are cleared.
@@ -31,8 +39,16 @@ const RESUME: u64 = 1 << 16;
 /// A binary by its device, its inode and the time of its last change.
 type Version = (u64, u64, i64, i64);
 
-/// The places in each binary that has been searched, from its entry point.
-static SEARCHED: Mutex<BTreeMap<Version, Vec<u64>>> = Mutex::new(BTreeMap::new());
+/// The places of a binary or library.
+#[derive(Default)]
+struct Places {
+    /// The address and the offset in the file of each [`OPCODE`] that is certainly a part of such an instruction.
+    certain: Vec<(u64, u64)>,
+    /// The addresses for breakpoints.
+    possible: Vec<u64>,
+}
+
+static SEARCHED: Mutex<BTreeMap<Version, Arc<Places>>> = Mutex::new(BTreeMap::new());
 
 /// `rdrand` or `rdseed`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -50,7 +66,7 @@ impl Rdrand {
             [rex @ (0x40 | 0x41 | 0x48 | 0x49), rest @ ..] => (*rex, rest),
             rest => (0, rest),
         };
-        let [0x0f, 0xc7, operand @ 0xf0..=0xff, ..] = rest else {
+        let [0x0f, OPCODE | INVALID, operand @ 0xf0..=0xff, ..] = rest else {
             return None;
         };
         Some(Self {
@@ -87,7 +103,7 @@ impl Rdrand {
 /// it come too, with the rank 1.
 fn places_in(code: &[u8]) -> Vec<(u8, usize)> {
     let mut places = Vec::new();
-    for (place, _) in (code.windows(2).enumerate()).filter(|it| it.1 == [0x0f, 0xc7]) {
+    for (place, _) in (code.windows(2).enumerate()).filter(|it| it.1 == [0x0f, OPCODE]) {
         let ends_here = |start: &usize| {
             Rdrand::decode(&code[*start..])
                 .is_some_and(|it| start + it.length as usize == place + 3)
@@ -101,24 +117,98 @@ fn places_in(code: &[u8]) -> Vec<(u8, usize)> {
     places
 }
 
-/// The addresses for the breakpoints of a binary, whose entry point is at `entry`.
-pub(crate) fn breakpoints_for(binary: &Path, elf: &Elf, entry: u64) -> Result<Vec<u64>> {
-    let file = std::fs::metadata(binary)?;
-    let version = (file.dev(), file.ino(), file.ctime(), file.ctime_nsec());
-    let mut searched = SEARCHED.lock().unwrap_or_else(PoisonError::into_inner);
-    let places = searched.entry(version).or_insert_with(|| {
-        let mut places = Vec::new();
-        for (start, code) in elf.code() {
-            let placed = |(rank, place)| (rank, start.wrapping_add(place as u64));
-            places.extend(places_in(&code).into_iter().map(placed));
+/// Whether an instruction that draws begins at a place, when a function is decoded from its start. None if it cannot be decoded.
+fn draws_at(function: &[u8], place: usize) -> Option<bool> {
+    let mut decoder = Decoder::new(64, function, DecoderOptions::NONE);
+    while decoder.position() < place {
+        (!decoder.decode().is_invalid()).then_some(())?;
+    }
+    let is_there = decoder.position() == place;
+    Some(
+        is_there
+            && matches!(
+                decoder.decode().mnemonic(),
+                Mnemonic::Rdrand | Mnemonic::Rdseed
+            ),
+    )
+}
+
+impl Places {
+    fn of(elf: &Elf) -> Result<Arc<Self>> {
+        let file = elf.file().metadata()?;
+        let version = (file.dev(), file.ino(), file.ctime(), file.ctime_nsec());
+        let mut searched = SEARCHED.lock().unwrap_or_else(PoisonError::into_inner);
+        Ok(searched
+            .entry(version)
+            .or_insert_with(|| Arc::new(Self::search(elf)))
+            .clone())
+    }
+
+    fn search(elf: &Elf) -> Self {
+        let (mut certain, mut possible) = (Vec::new(), Vec::new());
+        for Code {
+            address: start,
+            offset,
+            bytes,
+        } in elf.code()
+        {
+            for (rank, place) in places_in(&bytes) {
+                let address = start.wrapping_add(place as u64);
+                let draws = elf.function_at(address).and_then(|function| {
+                    let first = function.start.checked_sub(start)? as usize;
+                    draws_at(&bytes[first..], place - first)
+                });
+                match (draws, Rdrand::decode(&bytes[place..])) {
+                    (Some(true), Some(found)) => {
+                        let opcode = place as u64 + found.length - 2;
+                        certain.push((start.wrapping_add(opcode), offset + opcode));
+                    }
+                    (None, _) => possible.push((rank, address)),
+                    _ => {}
+                }
+            }
         }
-        places.sort_by_key(|it| it.0);
-        places.iter().take(BREAKPOINTS).map(|it| it.1).collect()
-    });
-    Ok(places.iter().map(|it| it.wrapping_add(entry)).collect())
+        possible.sort_by_key(|(rank, _)| *rank);
+        let possible = possible.iter().take(BREAKPOINTS).map(|it| it.1).collect();
+        Self { certain, possible }
+    }
 }
 
 impl Tracee {
+    /// Prepares the binary that the process has executed, whose entry point is at `entry`. Returns the addresses of its breakpoints.
+    pub(crate) fn trap_rdrand(&self, binary: &Elf, entry: u64) -> Result<Vec<u64>> {
+        let (places, shift) = (Places::of(binary)?, entry.wrapping_sub(binary.entry()));
+        for (address, _) in &places.certain {
+            self.invalidate(address.wrapping_add(shift))?;
+        }
+        let breakpoints = Vec::from_iter(places.possible.iter().map(|it| it.wrapping_add(shift)));
+        self.set_breakpoints(&breakpoints);
+        Ok(breakpoints)
+    }
+
+    /// Prepares the part of a library that the process has mapped at an address.
+    pub(crate) fn trap_mapped_rdrand(
+        &self,
+        library: &Elf,
+        part: Range<u64>,
+        address: u64,
+    ) -> Result<()> {
+        let places = Places::of(library)?;
+        let mut mapped = places
+            .certain
+            .iter()
+            .filter(|(_, offset)| part.contains(offset));
+        mapped.try_for_each(|(_, offset)| self.invalidate(address + offset - part.start))
+    }
+
+    /// Replaces an [`OPCODE`]. Only ptrace writes to code, and a word at a time.
+    fn invalidate(&self, address: u64) -> Result<()> {
+        let word = (address & !7) as AddressType;
+        let mut bytes = ptrace::read(self.pid(), word).map_err(lost)?.to_le_bytes();
+        bytes[(address & 7) as usize] = INVALID;
+        ptrace::write(self.pid(), word, i64::from_le_bytes(bytes)).map_err(lost)
+    }
+
     /// Sets the breakpoints, if the machine has them. They survive neither a fork nor an exec.
     pub(crate) fn set_breakpoints(&self, addresses: &[u64]) {
         let write = |register: usize, value: u64| {
@@ -133,10 +223,16 @@ impl Tracee {
         }
     }
 
-    /// The instruction at which a thread has stopped, if it is at one of these breakpoints.
-    pub(crate) fn rdrand_at(&self, registers: &Registers, breakpoints: &[u64]) -> Option<Rdrand> {
-        let address = breakpoints.iter().find(|it| **it == registers.0.rip)?;
-        Rdrand::decode(&self.read(*address, 5).ok()?)
+    /// The instruction at which a thread has stopped, if it was replaced or is at one of these breakpoints.
+    pub(crate) fn rdrand_at(
+        &self,
+        registers: &Registers,
+        signal: Signal,
+        breakpoints: &[u64],
+    ) -> Option<Rdrand> {
+        let address = registers.0.rip;
+        (signal == Signal::SIGILL || breakpoints.contains(&address)).then_some(())?;
+        Rdrand::decode(&self.read(address, 5).ok()?)
     }
 }
 
