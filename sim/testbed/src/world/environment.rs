@@ -376,9 +376,9 @@ impl<'a> Environment<'a> {
             .collect()
     }
 
-    /// Planned end of the fault phase.
+    /// End of the fault phase: the planned one, unless a script has ended it sooner.
     pub(crate) fn phase_end(&self) -> Time {
-        self.origin + self.setup.length
+        (self.origin + self.setup.length).min(self.schedule.ended)
     }
 
     fn schedule_faults(&self, nodes: &mut dyn Processes) {
