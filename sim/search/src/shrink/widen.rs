@@ -77,6 +77,11 @@ impl Candidate {
     }
 }
 
+fn cost_of(candidates: &[Candidate]) -> u64 {
+    let tallies = candidates.iter().flat_map(|candidate| &candidate.by_pace);
+    tallies.fold(0, |sum, tally| sum.saturating_add(tally.cost))
+}
+
 fn range(table: &Table, key: &str) -> Option<SpanRange> {
     table.get(key)?.as_str()?.parse().ok()
 }
@@ -240,7 +245,16 @@ impl Shrinker<'_> {
         for (entrants, seeds) in HEATS {
             candidates.truncate(entrants);
             let share = budget / (candidates.len() * PACES.len()).max(1) as u64;
-            for candidate in &mut candidates {
+            let spent_before = cost_of(&candidates);
+            for place in 0..candidates.len() {
+                // A single run of a heavy system costs more than its share, so only the most promising ones get their turn.
+                if place > 0
+                    && (cost_of(&candidates) - spent_before > 2 * budget || (self.enough)())
+                {
+                    candidates.truncate(place);
+                    break;
+                }
+                let candidate = &mut candidates[place];
                 for (tally, pace) in candidate.by_pace.iter_mut().zip(PACES) {
                     self.tally(
                         &paced(&candidate.document, pace, Span::ZERO),
