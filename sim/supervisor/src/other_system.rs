@@ -107,6 +107,8 @@ impl Machine {
     never_called! {
         feed(&mut Self, &[u8]);
         set_pace(&mut Self, Pace);
+        set_costs(&mut Self, u64, u64);
+        busy_until(&Self) -> u64;
         run_command(&mut Self, &Executable) -> Result<CommandId, StartError>;
         take_ended_commands(&mut Self) -> Vec<(CommandId, Ending)>;
         acknowledge(&mut Self, &dyn Fn(ConnectionId) -> usize);
