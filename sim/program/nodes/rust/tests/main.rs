@@ -1,6 +1,7 @@
 //! The modes `program` and `system`, and `maelstrom test`, with real nodes under the supervisor. Where that does not work, there are no tests.
 
 mod commands;
+mod extends;
 mod faults;
 mod folder;
 mod misbehaviour;
@@ -50,6 +51,7 @@ fn main() -> ExitCode {
         misbehaviour::all,
         operators::all,
         commands::all,
+        extends::all,
         stopped::all,
         supervision::all,
         sweeps::all,
