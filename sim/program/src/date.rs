@@ -7,6 +7,7 @@ use std::time::Duration;
 use der::asn1::{AnyRef, GeneralizedTime, UtcTime};
 use der::{DateTime, Decode, Tag, Tagged};
 use netsplit::{Now, Span, Time};
+use netsplit_supervisor::Clock;
 use netsplit_testbed::world::clock::EPOCH;
 use serde::{Deserialize, Serialize};
 
@@ -24,6 +25,14 @@ pub(crate) struct Date(u64);
 impl Date {
     /// Noon of 1 December 2027. A certificate that was made in that year, for a year, is valid then.
     pub(crate) const DEFAULT: Date = Date(1_827_662_400);
+
+    /// A second before the start.
+    pub(crate) fn eve(self) -> Clock {
+        Clock {
+            monotonic_ns: 0,
+            wall_ns: Span::secs(self.0.saturating_sub(1)).as_nanos(),
+        }
+    }
 
     /// The clocks of a node in a run that starts on this date.
     pub(crate) fn shift(self, now: Now) -> Now {

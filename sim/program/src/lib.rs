@@ -45,7 +45,7 @@ use netsplit_testbed::scenario::ScenarioError;
 use netsplit_testbed::{AnyMode, Source};
 
 pub use maelstrom::record::{MessageCounts, NetworkCounts, Outcomes, Record};
-pub use netsplit_supervisor::{keep_traps, remove_directories_before_exit};
+pub use netsplit_supervisor::{Heap, remove_directories_before_exit, speed_up};
 
 /// The mode `program`.
 pub static MODE: &dyn AnyMode = &maelstrom::any_mode::Programs;

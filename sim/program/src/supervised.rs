@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use netsplit::{NodeId, Span, SpanRange, Violation};
-use netsplit_supervisor::{Guest, Report};
+use netsplit_supervisor::Report;
 use netsplit_testbed::run::Run;
 use netsplit_testbed::run::executed::Executed;
 use netsplit_testbed::scenario::Setup;
@@ -70,14 +70,13 @@ pub(crate) struct Reports {
 
 impl Reports {
     /// Takes the report of a guest that runs no more.
-    pub(crate) fn add(&mut self, node: NodeId, guest: &Guest) {
-        let mut report = guest.report();
+    pub(crate) fn add(&mut self, node: NodeId, mut report: Report, has_ended: bool) {
         (self.unsupported_calls).extend(report.unsupported_calls.iter().cloned());
         (self.calls_while_serving).append(&mut report.calls_while_serving);
         self.survived.append(&mut report.survived);
         self.exceeded_limits.append(&mut report.exceeded_limits);
         self.code_files.append(&mut report.code_files);
-        self.last.insert(node, (report, guest.ended().is_some()));
+        self.last.insert(node, (report, has_ended));
     }
 
     /// The calls and files that are not simulated and can have caused a violation. None makes a wrong answer right.

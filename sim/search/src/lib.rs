@@ -7,6 +7,7 @@ pub mod budget;
 pub mod bug_detection;
 pub mod convictions;
 pub mod coverage;
+mod crew;
 pub mod failure_groups;
 pub mod figures;
 pub mod generator;

@@ -10,6 +10,7 @@ use netsplit::{SortedMap, Span, Time};
 use netsplit_testbed::run::{Run, RunOptions, Runnable, Stop};
 use netsplit_testbed::world::probe::Probe;
 
+use super::crew::Crew;
 use super::{IsInterrupted, in_order_until};
 
 /// Default budget in weighted events: a few seconds on two cores.
@@ -122,6 +123,7 @@ pub fn usual_runs(scenario: &dyn Runnable, run: &Run, last_step: u64) -> u64 {
 impl Search<'_> {
     /// Measures how the share of failing continuations grows along the run.
     pub fn curve(&self) -> Curve {
+        let _crew = Crew::of(self.threads);
         let tried = (self.runs / POINTS).clamp(*CONTINUATIONS.start(), *CONTINUATIONS.end());
         let mut curve = Curve {
             tried,

@@ -11,6 +11,8 @@ use netsplit::SortedMap;
 use netsplit_testbed::run::{Run, Runnable};
 use netsplit_testbed::world::runtime::{self, Backend};
 
+use crate::crew::Crew;
+
 /// A run: index of the scenario, and seed.
 pub type Job = (usize, u64);
 
@@ -99,7 +101,10 @@ pub fn in_order_until<T: Send>(
                 .flush();
         }
     };
-    on_threads(threads.min(count), &worker, &look);
+    match Crew::work(threads.min(count), &worker) {
+        true => look(),
+        false => on_threads(threads.min(count), &worker, &look),
+    }
 }
 
 /// Runs a worker on several threads at once, and calls `look` now and then, and after them. Not generic, so that threads are

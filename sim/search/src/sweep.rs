@@ -6,6 +6,7 @@ use netsplit_checkers::usage::GuaranteeUsage;
 use netsplit_testbed::generate::{BlackBox, Overrides, parts_of};
 use netsplit_testbed::modes::AnyMode;
 use netsplit_testbed::run::executed::Executed;
+use netsplit_testbed::run::kept;
 use netsplit_testbed::run::{Run, Runnable, Verdict};
 use netsplit_testbed::scenario::ScenarioError;
 use netsplit_testbed::world::GracefulStops;
@@ -221,6 +222,7 @@ pub fn sweep(
     take: impl FnMut(SeedResult) -> ControlFlow<()> + Send,
 ) -> Result<(), ScenarioError> {
     let run = |seed| {
+        kept::allow();
         let scenario = generator.read(seed)?;
         let run = scenario.run(seed, Backend::Default);
         Ok(SeedResult::of(generator, &*scenario, run))

@@ -1,10 +1,11 @@
 //! The temporary directory that takes all writes of one node.
 
 use std::collections::BTreeSet;
+use std::ffi::OsString;
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, LazyLock, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use tempfile::TempDir;
 
@@ -20,6 +21,19 @@ static MADE: Mutex<BTreeSet<PathBuf>> = Mutex::new(BTreeSet::new());
 fn made() -> MutexGuard<'static, BTreeSet<PathBuf>> {
     MADE.lock().unwrap_or_else(PoisonError::into_inner)
 }
+
+/// How the names of this process's directories begin.
+static OWN_PREFIX: LazyLock<OsString> = LazyLock::new(|| {
+    let Ok(unique) = tempfile::Builder::new()
+        .prefix(PREFIX)
+        .rand_bytes(10)
+        .tempdir()
+    else {
+        return PREFIX.into();
+    };
+    system::remove_after_exit(unique.path());
+    unique.path().file_name().unwrap_or_default().to_owned()
+});
 
 /// Removes the directories of all nodes, for a process that is about to exit in the middle of its runs.
 ///
@@ -41,7 +55,7 @@ pub struct Directory(Arc<Shared>);
 
 #[derive(Debug, Default)]
 struct Shared {
-    /// Most nodes never write. They cost no directory, and leave none behind if this process is killed.
+    /// Most nodes never write. They cost no directory.
     root: OnceLock<TempDir>,
     ledger: Mutex<Ledger>,
 }
@@ -122,7 +136,7 @@ impl Directory {
         let (mut made, mut builder) = (made(), tempfile::Builder::new());
         #[cfg(unix)]
         builder.permissions(std::os::unix::fs::PermissionsExt::from_mode(0o700));
-        let root = builder.prefix(PREFIX).tempdir()?;
+        let root = builder.prefix(&*OWN_PREFIX).tempdir()?;
         let path = self.0.root.get_or_init(|| root).path();
         made.insert(path.to_owned());
         Ok(path)
@@ -145,10 +159,12 @@ impl Directory {
 
     /// The path, if the directory has been made.
     pub(crate) fn existing(&self) -> Option<&Path> {
+        system::go_home();
         self.0.root.get().map(TempDir::path)
     }
 
     pub(crate) fn ledger(&self) -> MutexGuard<'_, Ledger> {
+        system::go_home();
         self.0.ledger.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -22,7 +22,7 @@ pub enum DiskAccess {
 }
 
 /// A state in which a disk refuses writes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum DiskFault {
     /// What needs more space fails with `ENOSPC`. A write is short if a part of it has space.
@@ -32,7 +32,7 @@ pub enum DiskFault {
 }
 
 /// What damage does to a file.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Harm {
     /// One bit is inverted.
     FlippedBit,

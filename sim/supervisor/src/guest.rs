@@ -4,6 +4,7 @@ use std::fmt;
 use std::marker::PhantomData;
 use std::net::SocketAddrV4;
 
+use crate::system::within;
 use crate::{
     Arrival, Clock, ConnectionId, Departure, Ending, Program, Report, Start, StartError, SyncId,
     system,
@@ -18,7 +19,7 @@ pub struct Step {
 }
 
 /// How fast a guest's processor is.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub enum Pace {
     /// Its threads take no time.
     #[default]
@@ -36,7 +37,8 @@ pub type CommandId = i32;
 ///
 /// A guest obeys only the thread that started it, so it is not `Send`. Dropping it kills all its processes, like `kill -9`.
 pub struct Guest {
-    machine: system::Machine,
+    /// All that it allocates is [`within`] the memory that a visitor has.
+    pub(crate) machine: Box<system::Machine>,
     bound_to_thread: PhantomData<*const ()>,
 }
 
@@ -45,23 +47,46 @@ impl Guest {
     ///
     /// A program that starts and then fails is no error here: [`ended`](Self::ended) tells of it after the first step.
     pub fn start(program: &Program, start: &Start) -> Result<Self, StartError> {
-        Ok(Self {
-            machine: system::Machine::start(&program.0, start)?,
+        within(|| system::Machine::start(&program.0, start).map(Box::new)).map(Self::of)
+    }
+
+    pub(crate) fn of(machine: Box<system::Machine>) -> Self {
+        Self {
+            machine,
             bound_to_thread: PhantomData,
-        })
+        }
+    }
+
+    /// Runs a new guest until it waits for input, for at most 200 ms of a clock of its own. Call [`align`](Self::align) next.
+    ///
+    /// So the slow start of an interpreter does not depend on the time at which it is needed, and a copy serves at any time.
+    pub fn boot(&mut self) {
+        let machine = &mut *self.machine;
+        within(move || machine.run_until_input_is_awaited());
+    }
+
+    /// Declares that it is now `clock`, though no time has passed for the guest.
+    pub fn align(&mut self, clock: Clock) {
+        self.machine.align(clock);
+    }
+
+    /// Lets its further entropy and the order of its threads come from another seed, so that copies take different courses.
+    pub fn reseed(&mut self, seed: u64) {
+        self.machine.reseed(seed);
     }
 
     /// Appends to the guest's stdin. It sees the bytes in the next step.
     pub fn feed(&mut self, bytes: &[u8]) {
-        self.machine.feed(bytes);
+        within(|| self.machine.feed(bytes));
     }
 
     /// Sets the clock, and runs the guest until all its threads wait.
     ///
     /// With some seeds it now and then stops earlier and asks for a step a little later, so that requests overlap.
     pub fn step(&mut self, clock: Clock) -> Step {
+        let machine = &mut *self.machine;
         Step {
-            deadline_ns: self.machine.step(clock),
+            deadline_ns: within(move || machine.step(clock)),
         }
     }
 
@@ -83,7 +108,7 @@ impl Guest {
     /// Starts a command on the guest's machine, from the next step on. It sees the guest's files, processes and sockets, writes to
     /// its stderr, and ends with it at the latest.
     pub fn run_command(&mut self, program: &Program) -> Result<CommandId, StartError> {
-        self.machine.run_command(&program.0)
+        within(|| self.machine.run_command(&program.0))
     }
 
     /// Takes the commands that have ended.
@@ -94,7 +119,7 @@ impl Guest {
     /// Tells the guest how many of the last bytes of each connection have not reached the other machine. Call it before each step:
     /// TCP gives a connection up whose bytes do not arrive.
     pub fn acknowledge(&mut self, undelivered: impl Fn(ConnectionId) -> usize) {
-        self.machine.acknowledge(&undelivered);
+        within(|| self.machine.acknowledge(&undelivered));
     }
 
     /// Takes what the guest has written to stdout. It may end within a line.
@@ -113,13 +138,13 @@ impl Guest {
     }
 
     /// Hands the guest something from another node. It sees that in the next step.
-    pub fn deliver(&mut self, arrival: Arrival, clock: Clock) {
-        self.machine.deliver(arrival, clock);
+    pub fn deliver(&mut self, arrival: &Arrival, clock: Clock) {
+        within(|| self.machine.deliver(arrival.clone(), clock));
     }
 
     /// Hands the guest a connection from another node, if it listens at the port.
     pub fn admit(&mut self, from: SocketAddrV4, port: u16, clock: Clock) -> Option<ConnectionId> {
-        self.machine.admit(from, port, clock)
+        within(|| self.machine.admit(from, port, clock))
     }
 
     /// The TCP ports at which other nodes can connect.
@@ -146,7 +171,7 @@ impl Guest {
     /// The same for the signal with this number, from 1 to 64. Any other number does nothing.
     pub fn signal(&mut self, number: u8) {
         if (1..=64).contains(&number) {
-            self.machine.signal(number.into());
+            within(|| self.machine.signal(number.into()));
         }
     }
 

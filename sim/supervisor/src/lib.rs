@@ -69,6 +69,7 @@ mod network;
 mod other_system;
 mod program;
 mod report;
+mod snapshot;
 mod start;
 
 #[cfg(supervised)]
@@ -84,7 +85,9 @@ pub use guest::{CommandId, Guest, Pace, Step};
 pub use network::{Arrival, ConnectionId, Departure, Hosts, Network, Segment, WINDOW_BYTES};
 pub use program::{Identity, Program};
 pub use report::Report;
+pub use snapshot::Snapshot;
 pub use start::{Clock, Limits, Start};
+pub use system::Heap;
 
 /// Whether this build can run programs. If not, [`Program::new`] fails with [`StartError::OtherSystem`].
 pub const SUPPORTED: bool = cfg!(supervised);
@@ -94,10 +97,11 @@ pub fn table_of_calls() -> String {
     system::table_of_calls()
 }
 
-/// Makes guests about twice as fast in a virtual machine, and changes none of their results.
+/// Makes guests several times as fast, and changes none of their results. The program must have [`Heap`] as its global allocator.
 ///
-/// A thread then traps `rdtsc` and `cpuid` while it has guests, as they do. This installs a handler of SIGSEGV, and so is for a program
-/// that has no other one, and that starts no process from such a thread.
-pub fn keep_traps() {
-    system::keep_traps();
+/// The supervisor then answers calls inside its guests, which share its heap: confirm a failure with [`Start::plain`]. And a thread traps
+/// `rdtsc` and `cpuid` while it has guests, as they do. That installs a handler of SIGSEGV, and so is for a program that has no other
+/// one, and that starts no process from such a thread.
+pub fn speed_up() {
+    system::speed_up();
 }

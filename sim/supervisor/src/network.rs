@@ -59,7 +59,7 @@ pub enum Departure {
 }
 
 /// What a guest gets from other nodes.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum Arrival {
     /// The connection that it has asked for is open.

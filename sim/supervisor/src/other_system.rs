@@ -48,7 +48,17 @@ pub(crate) fn table_of_calls() -> String {
     String::new()
 }
 
-pub(crate) fn keep_traps() {}
+pub use std::alloc::System as Heap;
+
+pub(crate) fn speed_up() {}
+
+pub(crate) fn go_home() {}
+
+pub(crate) fn remove_after_exit(_beginning: &Path) {}
+
+pub(crate) fn within<R>(work: impl FnOnce() -> R) -> R {
+    work()
+}
 
 pub(crate) fn search_path(_command: &Path, _working_directory: &Path) -> Option<PathBuf> {
     None
@@ -75,7 +85,7 @@ pub(crate) fn damage(
     Err(io::Error::other(StartError::OtherSystem))
 }
 
-#[derive(Debug)]
+#[derive(Debug, Hash)]
 pub(crate) enum Executable {}
 
 impl Executable {
@@ -97,6 +107,24 @@ impl Executable {
     }
 }
 
+pub(crate) fn memory_bytes() -> u64 {
+    0
+}
+
+pub(crate) struct Frozen {
+    pub(crate) bytes: u64,
+}
+
+impl Frozen {
+    pub(crate) fn of(_: &Directory, _: Option<&Machine>) -> Option<Self> {
+        None
+    }
+
+    pub(crate) fn thaw(&self, _: &Directory) -> Option<Option<Machine>> {
+        None
+    }
+}
+
 pub(crate) enum Machine {}
 
 impl Machine {
@@ -105,6 +133,9 @@ impl Machine {
     }
 
     never_called! {
+        run_until_input_is_awaited(&mut Self);
+        align(&mut Self, Clock);
+        reseed(&mut Self, u64);
         feed(&mut Self, &[u8]);
         set_pace(&mut Self, Pace);
         set_costs(&mut Self, u64, u64);

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use crate::{StartError, system};
 
 /// A program that can be started any number of times, on any thread. Clones are cheap.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct Program(pub(crate) Arc<system::Executable>);
 
 impl Program {

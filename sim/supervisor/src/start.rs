@@ -3,7 +3,7 @@
 use crate::{Directory, Network};
 
 /// The two clocks of a node at one moment.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Clock {
     /// Nanoseconds since any fixed moment. A value below an earlier one counts as that earlier one.
     pub monotonic_ns: u64,
@@ -51,6 +51,8 @@ pub struct Start {
     pub limits: Limits,
     /// Its network. With `None` it has no sockets but pairs.
     pub network: Option<Network>,
+    /// Whether it shares no memory with the supervisor, whatever [`speed_up`](crate::speed_up) allows. That changes only its speed.
+    pub is_plain: bool,
 }
 
 impl Start {
@@ -64,6 +66,7 @@ impl Start {
             directory: None,
             limits: Limits::default(),
             network: None,
+            is_plain: false,
         }
     }
 
@@ -89,6 +92,12 @@ impl Start {
             network: Some(network),
             ..self
         }
+    }
+
+    /// Sets whether it runs under plain ptrace.
+    #[must_use]
+    pub fn plain(self, is_plain: bool) -> Self {
+        Self { is_plain, ..self }
     }
 
     /// Sets what the guest may use.

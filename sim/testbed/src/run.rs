@@ -9,6 +9,7 @@ pub mod export;
 mod hints;
 pub mod in_progress;
 mod judge;
+pub mod kept;
 mod majority;
 mod measure;
 mod options;

@@ -10,7 +10,7 @@ use clap::Args;
 use miette::Report;
 use netsplit::{NodeId, Span, Time};
 use netsplit_testbed::modes;
-use netsplit_testbed::run::{Run, Runnable, Verdict};
+use netsplit_testbed::run::{Run, RunOptions, Runnable, Verdict};
 use netsplit_testbed::scenario::Source;
 use netsplit_testbed::world::probe::{Probe, States};
 use netsplit_testbed::world::runtime::Backend;
@@ -70,7 +70,7 @@ pub(super) struct ReplayArgs {
     /// List each guarantee with the operations that it judged, and how often each fault struck.
     #[arg(long, short)]
     verbose: bool,
-    /// Print only the digest.
+    /// Print only the digest. Programs then run under plain ptrace.
     #[arg(long, hide = true, conflicts_with_all = ["trace", "html", "history"])]
     digest: bool,
     /// Tell the tracer of `run --check-determinism` which step is running.
@@ -210,7 +210,10 @@ impl Testbed<'_> {
         ) {
             (.., Some(step)) => debugger::run_with_trap(scenario, seed, step),
             (Some(out), ..) => self.write_page(scenario, seed, args, (out, curve.as_ref()))?,
-            (None, None, _) if args.digest => traced_run(),
+            (None, None, _) if args.digest => on_fresh_thread(|| {
+                // So a comparison with any other run also tests the shortcuts of the supervisor.
+                scenario.run_with(seed, RunOptions::on(args.host.inline()).plain())
+            }),
             (None, None, _) => {
                 let (run, measured) = scenario.run_and_measure_performance(seed, args.host);
                 if let Some(node) = state {

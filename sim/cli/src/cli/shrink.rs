@@ -333,7 +333,12 @@ impl Testbed<'_> {
         let result = shrunk.source().clone();
         let seed_of_result = smallest.run.seed;
         let run = on_fresh_thread(|| shrunk.run_inline(seed_of_result));
-        if !(self.repeats(source, &first.run)? && self.repeats(&result, &run)?) {
+        // A failure of programs has had its second run already.
+        let repeats = match shrunk.program() {
+            Some(_) => !run.violations.is_empty(),
+            None => self.repeats(source, &first.run)? && self.repeats(&result, &run)?,
+        };
+        if !repeats {
             eprintln!(
                 "{}, seed {seed}: NOT DETERMINISTIC, so the result may not fail again; see `run --check-determinism`",
                 source.path

@@ -11,6 +11,7 @@ use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
+use netsplit::hash::mix;
 use netsplit::{
     Config, Damage, Incarnation, Input, NodeId, Now, OpId, Outbox, Outcome, Process, Span,
 };
@@ -208,9 +209,7 @@ impl Client {
             None => {}
         }
         let program = self.program.as_mut().filter(|_| !effects.stdin.is_empty());
-        program
-            .map(|it| it.guest.feed(effects.stdin.as_bytes()))
-            .is_some()
+        program.map(|it| it.node.feed(effects.stdin)).is_some()
     }
 
     /// Ends the open operation. A client can also find a fault between operations.
@@ -331,7 +330,7 @@ impl Client {
     ) {
         let (program, mut is_admitted) = (&mut self.program, false);
         let received = self.links.receive(run, input, out, |from, port| {
-            let id = program.as_mut()?.guest.admit(from, port, clock(now));
+            let id = program.as_mut()?.node.admit(from, port, clock(now));
             is_admitted = id.is_some();
             id
         });
@@ -341,7 +340,7 @@ impl Client {
                     .iter_mut()
                     .chain(command.iter_mut().map(|it| &mut it.hosted))
                 {
-                    hosted.guest.deliver(hosts.clone(), clock(now));
+                    hosted.node.deliver(hosts.clone(), clock(now));
                 }
                 self.run_command(run, now, out);
                 self.run_program(run, now, out);
@@ -356,11 +355,11 @@ impl Client {
                 _,
                 Some(command),
             ) => {
-                command.hosted.guest.deliver(arrival, clock(now));
+                command.hosted.node.deliver(arrival, clock(now));
                 self.run_command(run, now, out);
             }
             (Some((Owner::Main, arrival)), Some(hosted), _) => {
-                hosted.guest.deliver(arrival, clock(now));
+                hosted.node.deliver(arrival, clock(now));
                 self.run_program(run, now, out);
             }
             _ if is_admitted => self.run_program(run, now, out),
@@ -382,8 +381,10 @@ impl Process for Client {
     ) -> Client {
         let shared: Shared = out.shared().expect("a run has a session");
         let system = shared.borrow().system.clone();
-        let [of_links, draws] =
-            [0, 1].map(|it| Key::new(*out.boot_seed(), Purpose::Process(it)).stream());
+        let of_links = Key::new(*out.boot_seed(), Purpose::Process(0)).stream();
+        // Its choices begin after the start, and are not shared with other runs.
+        let own = *out.boot_seed() ^ shared.borrow().own_seed.map_or(0, mix);
+        let draws = Key::new(own, Purpose::Process(1)).stream();
         out.arm(Timer::Poll, POLL_INTERVAL);
         let has_setup =
             !system.options.setup.is_empty() || system.options.times_from == TimesFrom::Setup;

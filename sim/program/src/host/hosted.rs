@@ -4,9 +4,10 @@ use std::hash::{Hash, Hasher};
 use std::path::Path;
 
 use netsplit::{NodeId, Now, Outbox, Span, Time};
-use netsplit_supervisor::{Clock, Directory, Ending, Guest, Network, Pace, Start};
+use netsplit_supervisor::{Clock, Pace};
 
 use super::links::{Links, Owner};
+use super::node::{Life, Node, Stepped, Turn};
 use super::programs::{Command, DIRECTORY};
 use crate::clients::PYTHON_MODULE;
 use crate::output::Log;
@@ -24,56 +25,62 @@ pub(super) fn clock(now: Now) -> Clock {
 }
 
 pub(super) struct Hosted {
-    node: NodeId,
+    id: NodeId,
     owner: Owner,
-    pub(super) guest: Guest,
+    pub(super) node: Node,
     pub(super) log: Log,
 }
 
-/// What a guest has done in a step, but for its traffic.
-pub(super) struct Output {
-    pub(super) stdout: Vec<u8>,
-    pub(super) stderr: Vec<u8>,
-    pub(super) ending: Option<Ending>,
+/// A new node with the files of a client.
+fn of_client(run: &Run) -> Result<Node, String> {
+    let node = Node::new(run.recordings.clone(), false);
+    let files = run.system.options.client.files.clone();
+    node.change_files(files, |directory, own| {
+        let own = own.iter().map(|(path, text)| (&**path, &**text));
+        let mut all = [PYTHON_MODULE].into_iter().chain(own);
+        all.try_for_each(|(path, text)| {
+            directory.put_file(&Path::new(DIRECTORY).join(path), text.as_bytes())
+        })
+    })?;
+    Ok(node)
 }
 
 impl Hosted {
-    /// Starts a command in the directory of a server, or else in a new one with the files of a client. If that fails, the run ends.
+    /// Starts a command on the node of a server, or else on a new one with the files of a client. If that fails, the run ends.
     pub(super) fn start(
         run: &mut Run,
-        (node, owner): (NodeId, Owner),
+        (id, owner): (NodeId, Owner),
         command: &Command,
-        directory: Option<Directory>,
+        node: Option<Node>,
         now: Now,
     ) -> Option<Hosted> {
-        let life = run.starts.entry(node).or_default();
-        *life += 1;
-        let start = Start::new(run.seed, node.to_string(), clock(now)).life(*life - 1);
-        let of_client = || {
-            let (directory, own) = (Directory::new(), &run.system.options.client.files);
-            let own = own
-                .iter()
-                .map(|(path, text)| (path.as_str(), text.as_str()));
-            for (path, text) in [PYTHON_MODULE].into_iter().chain(own) {
-                directory.put_file(&Path::new(DIRECTORY).join(path), text.as_bytes())?;
-            }
-            std::io::Result::Ok(directory)
+        let lives = run.starts.entry(id).or_default();
+        let mut life = Life {
+            program: command.program.clone(),
+            node: id,
+            address: run.nodes[&id].address,
+            number: std::mem::replace(lives, *lives + 1),
+            seed: run.seed,
+            clock: clock(now),
+            is_plain: run.is_plain,
         };
-        let guest = directory
-            .map_or_else(of_client, Ok)
-            .map_err(|it| it.to_string());
-        let guest = guest.and_then(|directory| {
-            let start = start
-                .directory(&directory)
-                .network(Network::new(run.nodes[&node].address));
-            Guest::start(&command.program, &start).map_err(|it| it.to_string())
-        });
-        let guest = guest.map_err(|why| run.give_up(format!("{node} could not be started: {why}")));
+        // The program of a client is started anew after each timeout. Its boot is the same in many runs, whenever that is.
+        let boots = id.is_client() && owner == Owner::Main;
+        if boots {
+            (life.seed, life.clock) = (run.seed_of_clients, run.system.options.date.eve());
+        }
+        let node = node.map_or_else(|| of_client(run), Ok);
+        let started = node.and_then(|node| node.start(life).and(Ok(node)));
+        let node = started.map_err(|why| run.give_up(format!("{id} could not be started: {why}")));
+        let (node, log) = (node.ok()?, Log::new("log"));
+        if boots {
+            node.boot(run.seed, clock(now));
+        }
         Some(Hosted {
-            node,
+            id,
             owner,
-            guest: guest.ok()?,
-            log: Log::new("log"),
+            node,
+            log,
         })
     }
 
@@ -84,64 +91,66 @@ impl Hosted {
         links: &Links,
         now: Now,
         out: &mut Outbox<System>,
-    ) -> Output {
-        let (timer, host) = (Timer::Wake(self.owner), *out.host());
-        self.guest.set_pace(match host.slowdown {
-            _ if host.is_paused => Pace::Stopped,
-            Some(factor) => Pace::Slow(factor),
-            None => Pace::Full,
-        });
-        let pushed = &*out.undelivered();
-        self.guest
-            .acknowledge(|id| links.undelivered((self.owner, id), pushed));
-        let costs = if self.node.is_client() {
+    ) -> Stepped {
+        let (id, timer, host) = (self.id, Timer::Wake(self.owner), *out.host());
+        let costs = if id.is_client() {
             Default::default()
         } else {
             run.call_cpu
         };
-        self.guest
-            .set_costs(costs.message.as_nanos(), costs.kib.as_nanos());
-        let was_busy = Time::from_nanos(self.guest.busy_until_ns()).max(now.mono);
-        let deadline = self
-            .guest
-            .step(clock(now))
-            .deadline_ns
-            .map(Time::from_nanos);
-        let busy_until = Time::from_nanos(self.guest.busy_until_ns());
-        match deadline {
+        let stepped = self.node.step(Turn {
+            clock: clock(now),
+            pace: match host.slowdown {
+                _ if host.is_paused => Pace::Stopped,
+                Some(factor) => Pace::Slow(factor),
+                None => Pace::Full,
+            },
+            costs_ns: (costs.message.as_nanos(), costs.kib.as_nanos()),
+            undelivered: links.undelivered(self.owner, out.undelivered()),
+        });
+        let [was_busy, busy_until] = stepped.busy_until_ns.map(Time::from_nanos);
+        match stepped.deadline_ns.map(Time::from_nanos) {
             Some(at) if at == busy_until && costs.message > Span::ZERO => {
                 out.arm(timer, at.since(now.mono))
             }
             Some(at) => out.arm(timer, at.since(now.mono).max(LEAST_SLEEP)),
             None => out.disarm(timer),
         }
-        run.add_work(self.node, busy_until.max(was_busy).since(was_busy));
-        let (stdout, stderr) = (self.guest.take_stdout(), self.guest.take_stderr());
-        (self.node, now.mono, &stdout, &stderr).hash(&mut run.digest);
-        if !self.guest.is_repeatable() {
-            let first = || format!("the first such thread was on {}", self.node);
+        let was_busy = was_busy.max(now.mono);
+        run.add_work(id, busy_until.max(was_busy).since(was_busy));
+        (id, now.mono, &stepped.stdout, &stepped.stderr).hash(&mut run.digest);
+        if stepped.is_interrupted {
+            let first = || format!("the first such thread was on {id}");
             run.interruption.get_or_insert_with(first);
         }
-        let ending = self.guest.ended().cloned();
-        if let Some(ending) = ending.as_ref().filter(|it| it.is_imposed()) {
-            run.give_up(format!("{} {ending}", self.node));
+        if let Some(ending) = stepped.ending.as_ref().filter(|it| it.is_imposed()) {
+            run.give_up(format!("{id} {ending}"));
         }
-        Output {
-            stdout,
-            stderr,
-            ending,
+        if self.node.has_differed() {
+            run.give_up(format!(
+                "NOT DETERMINISTIC: {id} took another course than in an earlier run that began alike"
+            ));
         }
+        stepped
     }
 
-    pub(super) fn send(&mut self, run: &mut Run, links: &mut Links, out: &mut Outbox<System>) {
-        links.depart(run, self.owner, self.guest.take_departures(), out);
+    pub(super) fn send(
+        &self,
+        run: &mut Run,
+        links: &mut Links,
+        stepped: &mut Stepped,
+        out: &mut Outbox<System>,
+    ) {
+        let departures = std::mem::take(&mut stepped.departures);
+        links.depart(run, self.owner, departures, out);
     }
 
     /// Kills the guest, and adds to the run what only it knows. Returns the end of its log.
     pub(super) fn retire(self, run: &mut Run) -> String {
-        run.digest.write_u64(self.guest.path_digest());
-        run.reports.add(self.node, &self.guest);
-        *run.stops.entry(self.node).or_default() += self.guest.stops();
+        let remains = self.node.retire();
+        run.digest.write_u64(remains.path_digest);
+        run.reports.add(self.id, remains.report, remains.has_ended);
+        *run.stops.entry(self.id).or_default() += remains.stops;
         self.log.last_lines()
     }
 

@@ -178,28 +178,25 @@ impl Links {
         }
     }
 
-    /// The bytes of a connection that have not reached its peer: those that wait here, and those that the world has as `pushed`.
+    /// The connections of a guest with bytes that have not reached their peer: those that wait here, and those that the world has as `pushed`.
     pub(super) fn undelivered(
         &self,
-        owner: (Owner, ConnectionId),
+        owner: Owner,
         pushed: &[(StreamId, u32)],
-    ) -> usize {
-        let Some(stream) = self.streams.get(&owner) else {
-            return 0;
+    ) -> Vec<(ConnectionId, usize)> {
+        let bytes = |stream: &StreamId, link: &Link| {
+            let pushed = pushed.iter().find(|it| it.0 == *stream);
+            let waiting = link.waiting.iter().map(|segment| match segment {
+                Segment::Data(bytes) => bytes.len(),
+                _ => 0,
+            });
+            waiting.sum::<usize>() + pushed.map_or(0, |it| it.1 as usize)
         };
-        let pushed = pushed
-            .iter()
-            .find(|it| it.0 == *stream)
-            .map_or(0, |it| it.1 as usize);
-        let waiting = self
-            .links
-            .get(stream)
-            .into_iter()
-            .flat_map(|it| &it.waiting);
-        waiting.fold(pushed, |sum, segment| match segment {
-            Segment::Data(bytes) => sum + bytes.len(),
-            _ => sum,
-        })
+        let own = self.links.iter().filter(|it| it.1.owner.0 == owner);
+        own.map(|(stream, link)| (stream, link.owner, bytes(stream, link)))
+            .filter(|(stream, owner, bytes)| *bytes > 0 && self.streams.get(owner) == Some(stream))
+            .map(|(_, (_, id), bytes)| (id, bytes))
+            .collect()
     }
 
     /// Stops the node. What still waits here is lost, so its peers must not take the end of their streams for that of the bytes.

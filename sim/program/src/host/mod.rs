@@ -12,6 +12,8 @@ pub(crate) mod client;
 mod hosted;
 pub(crate) mod links;
 pub(crate) mod message;
+pub(crate) mod node;
 pub(crate) mod programs;
+pub(crate) mod recording;
 pub(crate) mod server;
 pub(crate) mod storage;

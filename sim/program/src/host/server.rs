@@ -80,11 +80,16 @@ impl Server {
     }
 
     /// Brings the files up to date, and returns the index of the first command to run.
-    fn prepare_disk(&mut self, run: &mut Run, out: &mut Outbox<System>) -> std::io::Result<usize> {
-        let mut storage = run.storages.remove(&self.me).unwrap_or_else(Storage::new);
+    fn prepare_disk(&mut self, run: &mut Run, out: &mut Outbox<System>) -> Result<usize, String> {
+        let mut storage = run
+            .storages
+            .remove(&self.me)
+            .unwrap_or_else(|| Storage::new(run.recordings.clone()));
         storage.catch_up(*out.host(), &mut self.draws)?;
         if self.system.options.file_system == FileSystem::Ext4 {
-            storage.directory.follow_ext4();
+            storage
+                .node
+                .call((), |real, ()| real.directory.follow_ext4());
         }
         if storage.is_damaged {
             run.claims.forget(self.me);
@@ -106,7 +111,7 @@ impl Server {
         ) else {
             return run.give_up(format!("{} has no program", self.me));
         };
-        let directory = storage.directory.clone();
+        let node = storage.node.clone();
         if let Err(error) = storage.put_files(&self.installation) {
             return run.give_up(format!(
                 "the files of {} cannot be written: {error}",
@@ -119,12 +124,12 @@ impl Server {
                 trace_note(format_args!("has the version {}", printable(version, 200)));
             }
             if !std::mem::replace(&mut storage.is_installed, true)
-                && let Err(error) = directory.persist_all()
+                && let Err(error) = node.change_files((), |it, ()| it.persist_all())
             {
                 return run.give_up(format!("the files of {} cannot be read: {error}", self.me));
             }
         }
-        self.hosted = Hosted::start(run, (self.me, Owner::Main), command, Some(directory), now);
+        self.hosted = Hosted::start(run, (self.me, Owner::Main), command, Some(node), now);
     }
 
     /// Hands an input to the guest. Returns whether it has something to do.
@@ -136,7 +141,7 @@ impl Server {
         out: &mut Outbox<System>,
     ) -> bool {
         let storage = run.storages.get_mut(&self.me);
-        let guest = self.hosted.as_mut().map(|it| &mut it.guest);
+        let guest = self.hosted.as_ref().map(|it| &it.node);
         match input {
             Input::Fired(_) => {
                 if let Phase::Waiting(first) = self.phase {
@@ -169,9 +174,9 @@ impl Server {
                 guest.map_or_else(|| out.stop("was asked to stop"), |it| it.signal(signal));
             }
             input => {
-                let (mut guest, mut is_admitted) = (guest, false);
+                let mut is_admitted = false;
                 let arrival = self.links.receive(run, input, out, |from, port| {
-                    let id = guest.as_mut()?.admit(from, port, clock(now));
+                    let id = guest?.admit(from, port, clock(now));
                     is_admitted = id.is_some();
                     id
                 });
@@ -185,18 +190,23 @@ impl Server {
     }
 
     fn run_guest(&mut self, run: &mut Run, now: Now, out: &mut Outbox<System>) {
-        let (Some(hosted), Some(storage)) = (&mut self.hosted, run.storages.get(&self.me)) else {
+        let (Some(hosted), Some(storage)) = (&mut self.hosted, run.storages.get_mut(&self.me))
+        else {
             return;
         };
         // The installation is no part of the test.
         if storage.is_installed {
             storage.follow(*out.host());
         }
-        let output = hosted.step(run, &self.links, now, out);
-        let refused = run.storages.get_mut(&self.me).and_then(|it| it.report(out));
-        hosted.send(run, &mut self.links, out);
+        let mut output = hosted.step(run, &self.links, now, out);
+        let accesses = std::mem::take(&mut output.accesses);
+        let refused = run
+            .storages
+            .get_mut(&self.me)
+            .and_then(|it| it.report(accesses, out));
+        hosted.send(run, &mut self.links, &mut output, out);
         self.has_disk_error |= refused.is_some();
-        self.end_operations(run);
+        self.end_operations(run, output.ended_commands);
         for (stream, bytes) in [output.stdout, output.stderr].into_iter().enumerate() {
             self.read_log(run, stream, bytes, output.ending.is_some(), out);
         }
@@ -208,6 +218,7 @@ impl Server {
             (None, Some(refused)) => out.write(refused),
             (None, None) => {}
         }
+        run.end_shared_start();
     }
 
     /// Whether it has just begun to listen, and so is ready unless its log says when.
@@ -217,7 +228,7 @@ impl Server {
             return false;
         }
         let port = (self.system.client.port).filter(|_| self.system.asked.contains(&self.me));
-        let mut ports = self.hosted.iter().flat_map(|it| it.guest.listening_ports());
+        let mut ports = self.hosted.iter().flat_map(|it| it.node.listening_ports());
         ports.any(|it| port.is_none_or(|port| port == it))
     }
 
@@ -395,9 +406,12 @@ impl Drop for Server {
         };
         run.starting.remove(&self.me);
         if let Some(hosted) = self.hosted.take() {
-            let (me, ports) = (self.me, hosted.guest.listening_ports());
+            let (me, ports) = (
+                self.me,
+                self.is_starting().then(|| hosted.node.listening_ports()),
+            );
             let log = hosted.retire(&mut run);
-            if self.is_starting() {
+            if let Some(ports) = ports {
                 run.complaints.insert(
                     me,
                     format!("{me} is not ready; it listens at the ports {ports:?}{log}"),

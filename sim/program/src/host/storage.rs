@@ -6,17 +6,19 @@
 use std::collections::VecDeque;
 use std::fmt;
 use std::hash::BuildHasher;
-use std::io;
 use std::path::{Path, PathBuf};
+use std::rc::Rc;
 use std::sync::Arc;
 
 use netsplit::{DiskError, FileEvent, FlushId, Host, Outbox, Size};
-use netsplit_supervisor::{Directory, DiskAccess, DiskFault, Harm, SyncId};
+use netsplit_supervisor::{DiskAccess, DiskFault, Harm, SyncId};
 use netsplit_testbed::random::Stream;
 use rustc_hash::FxBuildHasher;
 use wildmatch::WildMatch;
 
+use super::node::Node;
 use super::programs::DIRECTORY;
+use super::recording::Recordings;
 use crate::output::trace_disk;
 use crate::system::installation::Installation;
 use crate::system::mode::System;
@@ -72,7 +74,8 @@ impl fmt::Display for Written {
 }
 
 pub(crate) struct Storage {
-    pub(super) directory: Directory,
+    pub(crate) node: Node,
+    fault: Option<DiskFault>,
     /// The machine as it was at the last start.
     seen: Host,
     /// The flushes that are not on the disk, each with the last sync that it covers.
@@ -88,9 +91,10 @@ pub(crate) struct Storage {
 }
 
 impl Storage {
-    pub(super) fn new() -> Storage {
+    pub(super) fn new(recordings: Option<Rc<Recordings>>) -> Storage {
         Storage {
-            directory: Directory::with_disk(),
+            node: Node::new(recordings, true),
+            fault: None,
             seen: Host::default(),
             flushes: VecDeque::new(),
             files: Vec::new(),
@@ -101,32 +105,35 @@ impl Storage {
     }
 
     /// Does to the files what has happened to the machine since the last start.
-    pub(super) fn catch_up(&mut self, host: Host, draws: &mut Stream) -> io::Result<()> {
+    pub(super) fn catch_up(&mut self, host: Host, draws: &mut Stream) -> Result<(), String> {
         let seen = std::mem::replace(&mut self.seen, host);
         self.persist(host);
-        self.directory.set_fault(None);
+        self.set_fault(None);
         if host.wipes > seen.wipes {
             (self.is_damaged, self.damaged_exits, self.is_installed) = (true, 0, false);
         }
         if !self.is_installed {
             self.files.clear();
-            self.directory.wipe()?;
-            self.directory.put_folder(Path::new(DIRECTORY))?;
+            self.node.change_files((), |directory, ()| {
+                directory.wipe()?;
+                directory.put_folder(Path::new(DIRECTORY))
+            })?;
         } else if host.power_losses > seen.power_losses {
             self.flushes.clear();
-            self.directory.lose_power(draws.next_draw().bits())?;
+            (self.node).change_files(draws.next_draw().bits(), |it, seed| it.lose_power(*seed))?;
         }
-        self.directory.take_accesses();
         Ok(())
     }
 
     /// Writes the files of an installation. One whose text is the same as before keeps what the server has made of it.
-    pub(super) fn put_files(&mut self, server: &Installation) -> io::Result<()> {
-        for (path, text) in server.files.iter().filter(|it| !self.files.contains(it)) {
-            self.directory.put_file(path, text.as_bytes())?;
-        }
+    pub(super) fn put_files(&mut self, server: &Installation) -> Result<(), String> {
+        let new = server.files.iter().filter(|it| !self.files.contains(it));
+        self.node
+            .change_files(Vec::from_iter(new.cloned()), |directory, files| {
+                (files.iter())
+                    .try_for_each(|(path, text)| directory.put_file(path, text.as_bytes()))
+            })?;
         self.files.clone_from(&server.files);
-        self.directory.take_accesses();
         Ok(())
     }
 
@@ -136,24 +143,29 @@ impl Storage {
         pattern: Option<&str>,
         harm: Harm,
         draws: &mut Stream,
-    ) -> io::Result<bool> {
+    ) -> Result<bool, String> {
         let pattern = pattern.map(|it| {
             Path::new(DIRECTORY)
                 .join(it)
                 .components()
                 .collect::<PathBuf>()
         });
-        let pattern = pattern.map(|it| WildMatch::new(&it.to_string_lossy()));
-        let may_hit = |path: &Path| match &pattern {
-            Some(pattern) => path
-                .ancestors()
-                .any(|it| pattern.matches(&it.to_string_lossy())),
-            None => self.files.iter().all(|it| it.0 != path),
-        };
-        let Some((path, offset)) =
-            self.directory
-                .damage(harm, draws.next_draw().bits(), may_hit)?
-        else {
+        let installed = Vec::from_iter(self.files.iter().map(|it| it.0.clone()));
+        let arguments = (harm, draws.next_draw().bits(), pattern, installed);
+        let hit =
+            self.node
+                .change_files(arguments, |directory, (harm, seed, pattern, installed)| {
+                    let pattern = pattern
+                        .as_ref()
+                        .map(|it| WildMatch::new(&it.to_string_lossy()));
+                    directory.damage(*harm, *seed, |path| match &pattern {
+                        Some(pattern) => path
+                            .ancestors()
+                            .any(|it| pattern.matches(&it.to_string_lossy())),
+                        None => installed.iter().all(|it| it != path),
+                    })
+                });
+        let Some((path, offset)) = hit? else {
             return Ok(false);
         };
         match harm {
@@ -176,7 +188,8 @@ impl Storage {
 
     fn persist(&mut self, host: Host) {
         if let Some(sync) = self.covered(host.durable) {
-            self.directory.persist(sync);
+            self.node
+                .call(sync, |real, sync| real.directory.persist(*sync));
             self.flushes.retain(|it| it.0 > host.durable);
         }
     }
@@ -192,26 +205,38 @@ impl Storage {
     /// The same for a flush that has failed.
     pub(super) fn on_failed_flush(&mut self, flush: FlushId, draws: &mut Stream) -> Option<SyncId> {
         let sync = self.covered(flush)?;
-        self.directory
-            .persist_partly(sync, draws.next_draw().bits());
+        self.node
+            .call((sync, draws.next_draw().bits()), |real, &(sync, seed)| {
+                real.directory.persist_partly(sync, seed);
+            });
         self.flushes.retain(|it| it.0 > flush);
         self.is_damaged = true;
         Some(sync)
     }
 
     /// Lets the writes of the next step fail as those of the world would.
-    pub(super) fn follow(&self, host: Host) {
-        self.directory
-            .set_fault(host.write_error.map(|error| match error {
-                DiskError::Full => DiskFault::Full,
-                _ => DiskFault::Failing,
-            }));
+    pub(super) fn follow(&mut self, host: Host) {
+        self.set_fault(host.write_error.map(|error| match error {
+            DiskError::Full => DiskFault::Full,
+            _ => DiskFault::Failing,
+        }));
+    }
+
+    fn set_fault(&mut self, fault: Option<DiskFault>) {
+        if std::mem::replace(&mut self.fault, fault) != fault {
+            self.node
+                .call(fault, |real, fault| real.directory.set_fault(*fault));
+        }
     }
 
     /// Hands the world what a step has written and synced. Returns a write that was refused, which must be the step's last effect.
-    pub(super) fn report(&mut self, out: &mut Outbox<System>) -> Option<Written> {
+    pub(super) fn report(
+        &mut self,
+        accesses: Vec<DiskAccess>,
+        out: &mut Outbox<System>,
+    ) -> Option<Written> {
         let mut refused = None;
-        for access in self.directory.take_accesses() {
+        for access in accesses {
             match access {
                 DiskAccess::Write(path, bytes) => out.write(Written::new(&path, bytes, false)),
                 DiskAccess::RefusedWrite(path) => refused = Some(Written::new(&path, 0, true)),

@@ -100,6 +100,7 @@ impl ProgramScenario {
         scenario.with_sessions(move |scenario, seed, options| {
             let mut session = new_session(scenario, &program, seed);
             session.recording = (options.measures == Measures::History).then(Recording::default);
+            session.is_plain = options.is_plain;
             session
         })
     }
@@ -114,7 +115,11 @@ impl ProgramScenario {
         let options = RunOptions::default().measuring(Measures::Service);
         let mut run = self.scenario.run_in(&session, seed, options);
         let program = self.scenario.program.clone().unwrap_or_default();
-        run.confirm(|| self.runnable().run_unconfirmed(seed));
+        run.confirm(|| {
+            self.runnable()
+                .start(seed, RunOptions::default().plain())
+                .finish()
+        });
         let mut session = session.borrow_mut();
         let mut recording = session.recording.take().unwrap_or_default();
         let log = |node| {

@@ -88,7 +88,10 @@ impl Server {
             format!("n{}", self.number),
             clock(now),
         );
-        let start = start.life(self.life).directory(&directory);
+        let start = start
+            .life(self.life)
+            .directory(&directory)
+            .plain(session.is_plain);
         session.directories.insert(self.number, directory);
         let program = session
             .setting
@@ -408,7 +411,11 @@ impl Drop for Server {
         self.end_setup(&mut session);
         if let Some(guest) = &self.guest {
             session.digest.write_u64(guest.path_digest());
-            session.reports.add(node_id(self.number), guest);
+            session.reports.add(
+                node_id(self.number),
+                guest.report(),
+                guest.ended().is_some(),
+            );
             *session.stops.entry(self.number).or_default() += guest.stops();
             session.is_repeatable &= guest.is_repeatable();
         }

@@ -82,6 +82,8 @@ pub(crate) struct Session {
     /// How often each node has stopped for its supervisor, over all its lives.
     pub(crate) stops: BTreeMap<u32, u64>,
     pub(crate) is_repeatable: bool,
+    /// Whether its guests run under plain ptrace.
+    pub(crate) is_plain: bool,
     pub(crate) recording: Option<Recording>,
 }
 
@@ -116,6 +118,7 @@ impl Session {
             reports: Reports::default(),
             stops: BTreeMap::new(),
             is_repeatable: true,
+            is_plain: false,
             recording: None,
             setting,
         }

@@ -52,6 +52,9 @@ pub(crate) struct Options {
     pub(crate) commands: BTreeMap<String, Words>,
     /// How clients ask the servers; required.
     pub(crate) client: Client,
+    /// The seed of the start, until clients may begin. Generated files have it: runs with the same one go on from a copy.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) start_seed: Option<u64>,
     /// Where the file was written. Shrunk and generated files have it, so that they run anywhere.
     pub(crate) origin: Origin,
     /// What the file was recorded with. Shrunk and generated files have it, and warn if it differs.
@@ -223,6 +226,7 @@ impl Default for Options {
             times_from: TimesFrom::Start,
             commands: BTreeMap::new(),
             client: Client::default(),
+            start_seed: None,
             origin: Origin::default(),
             identity: Identity::default(),
         }

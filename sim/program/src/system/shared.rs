@@ -9,11 +9,12 @@ use std::sync::Arc;
 use netsplit::{InvariantViolation, NodeId, Span, StreamId, Time};
 use netsplit_checkers::claims::Claims;
 use netsplit_supervisor::Hosts;
+use netsplit_testbed::generate::SHARED_STARTS;
 use netsplit_testbed::random::Stream;
-use netsplit_testbed::run::{Measures, RunOptions};
+use netsplit_testbed::run::{Measures, RunOptions, kept};
 use netsplit_testbed::scenario::{CpuSetup, Setup};
 use netsplit_testbed::world::current_step;
-use netsplit_testbed::world::director::Orders;
+use netsplit_testbed::world::director::{Order, Orders};
 use netsplit_workloads::Limits;
 use netsplit_workloads::calls::{Calls, Choice, Observers};
 use rustc_hash::FxHasher;
@@ -21,8 +22,10 @@ use tracing::{Level, enabled};
 
 use super::description::{Description, Nodes};
 use super::evidence::Evidence;
+use super::options::TimesFrom;
 use super::workload;
 use crate::host::message::Payload;
+use crate::host::recording::Recordings;
 use crate::host::storage::Storage;
 use crate::supervised::Reports;
 
@@ -42,7 +45,15 @@ pub(crate) struct Dial {
 }
 
 pub(crate) struct Run {
+    /// The seed of guests that start now.
     pub(crate) seed: u64,
+    /// That of the run, while its start has another.
+    pub(crate) own_seed: Option<u64>,
+    /// The seed with which the programs of clients boot.
+    pub(crate) seed_of_clients: u64,
+    /// See [`RunOptions::is_plain`].
+    pub(crate) is_plain: bool,
+    pub(crate) recordings: Option<Rc<Recordings>>,
     pub(crate) system: Arc<Description>,
     /// They have their present addresses.
     pub(crate) nodes: Nodes,
@@ -129,8 +140,14 @@ impl Run {
             last.is_some_and(|it| !it.starts_after.is_empty())
         };
         let starting = servers.filter(|it| !needs_step(it)).collect();
+        // A recording has no calls to show.
+        let may_copy = !options.is_plain && !enabled!(target: "syscall", Level::TRACE);
         Run {
-            seed,
+            seed: setup.start_seed.unwrap_or(seed),
+            own_seed: setup.start_seed.map(|_| seed),
+            seed_of_clients: setup.start_seed.map_or(seed, |it| it / SHARED_STARTS),
+            is_plain: options.is_plain,
+            recordings: may_copy.then(kept::get).flatten(),
             calls: (Calls::new(&system.options, limits), workload::draws(seed)),
             last_writer: setup.workload.clients - setup.workload.readers,
             storages: BTreeMap::new(),
@@ -187,6 +204,19 @@ impl Run {
             && self.setup_done == self.system.options.setup.len()
     }
 
+    /// Goes on with the seed of the run, if its start has another and is over.
+    pub(crate) fn end_shared_start(&mut self) {
+        let waits_for_all = self.system.options.times_from == TimesFrom::Setup;
+        if let Some(seed) = self.own_seed
+            && self.is_open()
+            && (!waits_for_all || self.starting.is_empty())
+        {
+            (self.seed, self.own_seed) = (seed, None);
+            self.storages.values().for_each(|it| it.node.turn_off(seed));
+            self.orders.push(Order::Vary(seed));
+        }
+    }
+
     /// Notes that a server is ready, and lets those start that have waited for its class.
     pub(crate) fn on_ready(&mut self, server: NodeId) {
         self.starting.remove(&server);
@@ -223,10 +253,12 @@ impl Run {
         let unknown = known_moves
             .and_then(|it| self.moves.get(it..))
             .unwrap_or_default();
-        let listed = self
-            .nodes
-            .values()
-            .filter(|it| it.id.is_client() || servers.contains(&it.id));
+        // Only the first client has a part in a start, which so is the same for any number of them.
+        let is_known = |id: NodeId| match id.is_client() {
+            true => self.own_seed.is_none() || id.number() == 1,
+            false => servers.contains(&id),
+        };
+        let listed = self.nodes.values().filter(|it| is_known(it.id));
         Vec::from_iter(listed.map(|node| {
             let address = unknown
                 .iter()

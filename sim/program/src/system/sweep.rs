@@ -33,7 +33,9 @@ pub(super) fn generator(
     let mut generator = ScenarioGenerator::of_file(mode, setup, &options.survives.names(), seed)?;
     // A test with its own clients measures the pace itself.
     if systems.drivers.is_none() {
-        generator = generator.paced(&crate::pace::of(systems, setup));
+        generator = generator
+            .paced(&crate::pace::of(systems, setup))
+            .sharing_starts();
     }
     if let Some(bug) = overrides.bug.map(Value::from) {
         generator =

@@ -8,6 +8,7 @@ use netsplit_testbed::scenario::document::Document;
 use super::steps::{self, Step};
 use super::trial::Trial;
 use super::{Failure, Shrinker, strikes};
+use crate::crew::Crew;
 use crate::in_order;
 
 /// Number of seeds for each step: one in the first pass, more in the later ones.
@@ -41,6 +42,7 @@ pub(super) struct Search<'a> {
     is_strict: bool,
     /// Texts of the scenarios that have run without the failure.
     refuted: SortedSet<String>,
+    _crew: Crew,
 }
 
 impl<'a> Search<'a> {
@@ -49,7 +51,7 @@ impl<'a> Search<'a> {
         first: Failure,
         on_progress: &'a mut dyn FnMut(&Failure),
     ) -> Search<'a> {
-        let trial = Trial::new(shrinker.modes);
+        let (crew, trial) = (Crew::of(shrinker.threads), Trial::new(shrinker.modes));
         let first = trial.expecting_bug(trial.without_needless_bug(first));
         Search {
             shrinker,
@@ -60,6 +62,7 @@ impl<'a> Search<'a> {
             round: &Step::SHORT_FIRST,
             is_strict: false,
             refuted: SortedSet::new(),
+            _crew: crew,
         }
     }
 

@@ -219,6 +219,7 @@ impl Shrinker<'_> {
     /// The twin of a failure that was shrunk from the `original`, within about as many events again as half the budget. It expects its
     /// violations if the shrunk file does. There is none if no wider scenario fails.
     pub fn widen(&self, original: &Failure, small: &Failure) -> Option<Twin> {
+        let _crew = crate::crew::Crew::of(self.threads);
         let broken = small.run.violations.first()?.broken;
         // A warning says that the file goes beyond what the system is made for, so that it may fail after the fix.
         let warnings = |document: &Document| {

@@ -2,6 +2,7 @@
 
 use std::ffi::{OsStr, OsString};
 use std::fs::{self, File};
+use std::hash::{Hash, Hasher};
 use std::io::{ErrorKind, Read};
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
@@ -43,6 +44,13 @@ pub(crate) struct Executable {
     /// The binary that was running when a guest first waited.
     pub(super) runtime: OnceLock<PathBuf>,
     pub(super) identity: OnceLock<Identity>,
+}
+
+/// All that a start depends on.
+impl Hash for Executable {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        (&self.invocation, &self.working_directory, self.binary_hash).hash(state);
+    }
 }
 
 impl Executable {

@@ -6,6 +6,7 @@
 use std::ffi::OsString;
 use std::io::{PipeReader, PipeWriter};
 use std::os::unix::ffi::OsStrExt;
+use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::Once;
@@ -25,8 +26,13 @@ use crate::StartError;
 /// The limit of the first thread's stack. The kernel places libraries by it, so it is the same everywhere.
 pub(crate) const STACK_BYTES: u64 = 8 << 20;
 
+pub(crate) const TRACING: Options = Options::PTRACE_O_EXITKILL
+    .union(Options::PTRACE_O_TRACESECCOMP)
+    .union(Options::PTRACE_O_TRACEEXEC)
+    .union(Options::PTRACE_O_TRACEFORK);
+
 /// The arguments of an `execve`.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(crate) struct Invocation {
     pub(crate) file: PathBuf,
     pub(crate) arguments: Vec<OsString>,
@@ -47,16 +53,29 @@ pub(crate) fn seize_shell() -> Result<(Tracee, PipeReader, PipeWriter), StartErr
         .stdin(reader.try_clone().map_err(no_shell)?)
         .stdout(Stdio::null())
         .stderr(Stdio::null());
-    let tracee = Tracee::adopt(Pid::from_raw(command.spawn().map_err(no_shell)?.id() as i32));
-    let options = Options::PTRACE_O_EXITKILL
-        | Options::PTRACE_O_TRACESECCOMP
-        | Options::PTRACE_O_TRACEEXEC
-        | Options::PTRACE_O_TRACEFORK;
-    ptrace::seize(tracee.pid(), options)
+    let pid = Pid::from_raw(command.spawn().map_err(no_shell)?.id() as i32);
+    let tracee = Tracee::adopt(pid, Default::default());
+    ptrace::seize(tracee.pid(), TRACING)
         .map_err(|errno| StartError::PtraceForbidden(errno.desc().to_owned()))?;
     ptrace::interrupt(tracee.pid()).map_err(lost)?;
     tracee.wait()?;
     Ok((tracee, reader, writer))
+}
+
+/// Starts a shell that removes all paths with this beginning when this process has ended, even by `kill -9`.
+pub(crate) fn remove_after_exit(beginning: &Path) {
+    netsplit_raw::lift_traps();
+    let shell = Command::new("/bin/sh")
+        .args(["-c", r#"read line; exec rm -rf -- "$0"*"#])
+        .arg(beginning)
+        .env_clear()
+        .process_group(0)
+        .stdin(Stdio::piped())
+        .stdout(Stdio::null())
+        .stderr(Stdio::null())
+        .spawn();
+    // Its stdin ends with this process. Without a shell no guest starts either.
+    std::mem::forget(shell);
 }
 
 /// The supervisor holds the open files of all guests, and a sweep has more than the usual soft limit of 1024.

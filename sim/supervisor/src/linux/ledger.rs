@@ -1,6 +1,7 @@
 //! What a guest is told about its files in place of the truth, which differs from run to run. It outlives the guest.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::OsString;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
@@ -31,6 +32,16 @@ pub(crate) struct Ledger {
     pub(super) has_overflowed: bool,
     /// Without one, all that is written is durable at once.
     pub(super) disk: Option<Disk>,
+    pub(super) folders: Folders,
+}
+
+/// Paths that have been found to be directories, which spares a search of each name in them. The bytes compare faster than paths.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Folders {
+    /// In the guest's view, with no link on the way.
+    pub(super) resolved: BTreeSet<OsString>,
+    /// In the node's directory.
+    pub(super) made: BTreeSet<OsString>,
 }
 
 #[derive(Clone, Copy, Debug)]

@@ -111,8 +111,20 @@ impl Machine {
             },
         };
         let wants_folder = bytes.ends_with(b"/") || bytes.ends_with(b"/.");
-        let mut names: Vec<OsString> = names_reversed(path).collect();
-        let mut links = 0;
+        let (mut names, mut links) = (Vec::from_iter(names_reversed(path)), 0);
+        let mut parent = current.clone();
+        parent.extend(names.iter().skip(1).rev());
+        if self
+            .overlay
+            .0
+            .ledger()
+            .folders
+            .resolved
+            .contains(parent.as_os_str())
+        {
+            names.truncate(1);
+            current = parent;
+        }
         while let Some(name) = names.pop() {
             if name == ".." {
                 current.pop();
@@ -149,7 +161,17 @@ impl Machine {
                 {
                     return Ok(found);
                 }
-                None if found.entry.is_folder() => current = found.path,
+                None if found.entry.is_folder() => {
+                    if let (Entry::Real(_), 1) = (found.entry, names.len()) {
+                        self.overlay
+                            .0
+                            .ledger()
+                            .folders
+                            .resolved
+                            .insert(found.path.clone().into());
+                    }
+                    current = found.path;
+                }
                 None => {
                     return fail(if is_free {
                         Errno::ENOENT

@@ -18,6 +18,7 @@ use super::executable::{Executable, Language};
 use super::failure::{Failure, Result};
 use super::launch::{self, Invocation};
 use super::ledger::DISK_BYTES;
+use super::mappings::Backings;
 use super::net::{SERVER_USER, system_files};
 use super::objects::{Device, Kind, Objects, STDIN};
 use super::overlay::Overlay;
@@ -34,10 +35,11 @@ use crate::{
     Start, StartError,
 };
 
-/// A guest. A clone shares the real processes; [`templates`] makes a copy of it.
+/// A guest. A clone shares the real processes; [`frozen`](super::frozen) makes a copy of it.
 #[derive(Clone)]
 pub(crate) struct Machine {
     pub(super) name: String,
+    life: u32,
     pub(super) limits: Limits,
     /// The user and the group of its processes, and of all files.
     pub(super) owner: [u32; 2],
@@ -65,8 +67,7 @@ pub(crate) struct Machine {
     pub(super) clocks: Clocks,
     pub(super) entropy: Random,
     pub(super) scheduler: Scheduler,
-    /// Whether it has mapped memory that a copy would share with it.
-    pub(super) has_shared_memory: bool,
+    pub(super) backings: Backings,
     /// The binary that was executed last.
     pub(super) newest_binary: PathBuf,
     pub(super) shim: Shim,
@@ -82,16 +83,18 @@ pub(crate) struct Machine {
     pub(super) code_files: RefCell<BTreeSet<PathBuf>>,
     pub(super) is_repeatable: bool,
     pub(super) pin: Option<Rc<Pin>>,
+    /// Whether the supervisor may [visit](super::visits) its processes.
+    pub(super) is_visited: bool,
     /// The lines of the present step with their threads, if its calls are traced.
     pub(super) trace: Option<Vec<(Id, String)>>,
 }
 
 /// The seed of one life of one node.
-pub(super) fn life_seed(seed: u64, start: &Start) -> u64 {
+pub(super) fn life_seed(seed: u64, name: &str, life: u32) -> u64 {
     Digest::default()
         .word(seed)
-        .bytes(start.name.as_bytes())
-        .word(start.life.into())
+        .bytes(name.as_bytes())
+        .word(life.into())
         .value()
 }
 
@@ -120,11 +123,11 @@ impl Machine {
     pub(crate) fn start(executable: &Arc<Executable>, start: &Start) -> Result<Self, StartError> {
         let pin = Pin::acquire();
         let directory = start.directory.clone().unwrap_or_default();
-        let seed = life_seed(start.seed, start);
+        let seed = life_seed(start.seed, &start.name, start.life);
         // A template is a guest that waits for its first input, and a server never does.
         let mut machine = if executable.language == Language::Interpreted && start.network.is_none()
         {
-            templates::start(executable, start, &directory, pin.as_deref())?
+            templates::start(executable, start, &directory)?
         } else {
             Self::launch(executable, &executable.invocation, start, &directory, seed)?
         };
@@ -132,15 +135,26 @@ impl Machine {
         if let Some(disk) = &mut directory.ledger().disk {
             disk.begin_life(seed).map_err(Failure::from)?;
         }
-        machine.clocks.align(start.clock);
-        machine.entropy = Random::keyed(seed, "entropy");
-        machine.scheduler = Scheduler::seeded(seed);
+        machine.align(start.clock);
+        machine.reseed(start.seed);
         if let Some(network) = &start.network {
             let ports = Random::keyed(seed, "ports").next();
             machine.objects.sockets.join(network, ports);
             machine.system_files = system_files(&start.name, network);
         }
         Ok(machine)
+    }
+
+    /// Declares that it is now `clock` for the caller.
+    pub(crate) fn align(&mut self, clock: Clock) {
+        self.clocks.align(clock);
+    }
+
+    /// Lets the entropy and the order of threads come from this seed of a run.
+    pub(crate) fn reseed(&mut self, seed: u64) {
+        let seed = life_seed(seed, &self.name, self.life);
+        self.entropy = Random::keyed(seed, "entropy");
+        self.scheduler = Scheduler::seeded(seed);
     }
 
     /// Executes the program, which has not run an instruction when this returns.
@@ -158,6 +172,7 @@ impl Machine {
         let (process, reader, writer) = start_process(first_id, (executable, invocation), is_go)?;
         let mut machine = Self {
             name: start.name.clone(),
+            life: start.life,
             limits: start.limits,
             owner: match start.network {
                 Some(_) => [SERVER_USER; 2],
@@ -185,7 +200,7 @@ impl Machine {
             clocks: Clocks::new(start.clock, Random::keyed(seed, "clock").below(MILLISECOND)),
             entropy: Random::keyed(seed, "entropy at the start"),
             scheduler: Scheduler::plain(seed),
-            has_shared_memory: false,
+            backings: Backings::default(),
             newest_binary: PathBuf::new(),
             shim: Shim::None,
             ending: None,
@@ -197,6 +212,7 @@ impl Machine {
             code_files: RefCell::default(),
             is_repeatable: true,
             pin: None,
+            is_visited: !start.is_plain,
             trace: None,
         };
         machine.open_stdio()?;
@@ -243,7 +259,7 @@ impl Machine {
     /// Kills all processes. A robust mutex in a file outlives them.
     pub(crate) fn kill_all(&mut self) {
         for index in (0..self.processes.len())
-            .filter(|_| self.has_shared_memory)
+            .filter(|_| self.has_shared_memory())
             .collect::<Vec<_>>()
         {
             self.current = (index, 0);
@@ -307,7 +323,7 @@ impl Machine {
             return next;
         }
         self.kill_all();
-        self.segments = Segments::default();
+        (self.segments, self.backings) = Default::default();
         self.objects.sockets.close_all();
         let departures = self.take_departures();
         self.objects = Objects::default();

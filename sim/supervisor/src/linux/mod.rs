@@ -9,7 +9,9 @@ mod endless_loop;
 mod environment;
 mod executable;
 mod failure;
+mod frozen;
 mod identity;
+mod image;
 mod kernel_files;
 mod launch;
 mod ledger;
@@ -29,12 +31,23 @@ mod shortage;
 mod stdio;
 mod templates;
 mod tracee;
+mod visits;
 mod x86_64;
 
 pub(crate) use calls::table_of_calls;
 pub(crate) use executable::Executable;
 pub(crate) use executable::search_path;
+pub(crate) use frozen::Frozen;
+pub(crate) use launch::remove_after_exit;
 pub(crate) use ledger::Ledger;
 pub(crate) use machine::Machine;
-pub(crate) use netsplit_raw::keep_traps;
+pub(crate) use netsplit_raw::{go_home, within};
 pub(crate) use outside::{damage, lose_power, put_file, put_folder};
+pub(crate) use shortage::memory_bytes;
+
+pub use netsplit_raw::Heap;
+
+pub(crate) fn speed_up() {
+    netsplit_raw::keep_traps();
+    netsplit_raw::allow_visits();
+}

@@ -244,6 +244,9 @@ impl Objects {
         if object.references > 0 {
             return;
         }
+        if let Kind::File(_) = object.kind {
+            netsplit_raw::go_home();
+        }
         match self.objects.remove(&id).map(|object| object.kind) {
             Some(Kind::Stream { incoming, outgoing }) => {
                 self.shut_down(incoming, outgoing);

@@ -12,7 +12,7 @@ use std::ops::Range;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt, symlink};
 use std::path::{Path, PathBuf};
-use std::rc::Rc;
+use std::sync::Arc;
 
 use nix::errno::Errno;
 use nix::libc;
@@ -20,15 +20,12 @@ use nix::libc;
 use super::disk::{Disk, NameChange, Named};
 use super::environment::real_path;
 use super::failure::{Failure, Result, fail};
-use super::ledger::{Ledger, NAME_BYTES, Note, Times};
+use super::ledger::{NAME_BYTES, Note, Times};
 use crate::{Directory, directory};
-
-/// A template keeps its files in memory, up to this size.
-const IMAGE_BYTES: u64 = 4 << 20;
 
 #[derive(Clone)]
 pub(crate) struct OpenFile {
-    pub(crate) file: Rc<File>,
+    pub(crate) file: Arc<File>,
     /// The path by which it was opened.
     pub(crate) path: PathBuf,
     /// Its real inode number, if it is in the node's directory.
@@ -38,17 +35,17 @@ pub(crate) struct OpenFile {
     pub(crate) seen_errors: u64,
 }
 
+impl OpenFile {
+    pub(crate) fn length(&self) -> Result<u64> {
+        netsplit_raw::go_home();
+        Ok(self.file.metadata()?.len())
+    }
+}
+
 /// A file, directory or link that exists.
 pub(crate) struct Real {
     pub(crate) metadata: Metadata,
     pub(crate) is_own: bool,
-}
-
-/// The contents of a directory, in memory.
-pub(crate) struct Image {
-    /// Each directory comes before what it holds.
-    entries: Vec<(PathBuf, Content, Option<Note>)>,
-    ledger: Ledger,
 }
 
 pub(crate) enum Content {
@@ -71,7 +68,7 @@ fn below(root: &Path, path: &Path) -> PathBuf {
     root.join(path.strip_prefix("/").unwrap_or(path))
 }
 
-fn open_own(real: &Path) -> std::io::Result<File> {
+pub(super) fn open_own(real: &Path) -> std::io::Result<File> {
     OpenOptions::new()
         .read(true)
         .write(true)
@@ -180,8 +177,11 @@ impl Overlay {
                 tempfile::env::temp_dir().display()
             ))
         })?;
-        let mut real = root.to_owned();
-        for name in path.parent().into_iter().flatten().skip(1) {
+        let (mut real, parent) = (root.to_owned(), path.parent().unwrap_or(path));
+        if self.0.ledger().folders.made.contains(parent.as_os_str()) {
+            return Ok(below(root, path));
+        }
+        for name in parent.iter().skip(1) {
             real.push(name);
             match fs::symlink_metadata(&real) {
                 Ok(metadata) if metadata.is_dir() => {}
@@ -196,6 +196,7 @@ impl Overlay {
                 }
             }
         }
+        self.0.ledger().folders.made.insert(parent.into());
         Ok(below(root, path))
     }
 
@@ -285,7 +286,7 @@ impl Overlay {
         });
         Ok(OpenFile {
             seen_errors: errors.unwrap_or(0),
-            file: Rc::new(file),
+            file: Arc::new(file),
             path: path.to_owned(),
             own,
             position: 0,
@@ -318,6 +319,7 @@ impl Overlay {
         };
         let real = self.prepare(path)?;
         if metadata.is_dir() {
+            self.forget_folders();
             fs::remove_dir(real)?
         } else {
             fs::remove_file(real)?
@@ -330,9 +332,14 @@ impl Overlay {
         Ok(())
     }
 
+    fn forget_folders(&self) {
+        self.0.ledger().folders = Default::default();
+    }
+
     /// Hides what the machine has at a path. Returns whether it has anything there.
     pub(super) fn hide(&self, path: &Path) -> bool {
         if self.on_machine(path).is_some() {
+            self.forget_folders();
             self.0.ledger().removed.insert(path.to_owned());
         }
         self.0.ledger().removed.contains(path)
@@ -341,7 +348,8 @@ impl Overlay {
     /// Moves something of the node's own, in place of what is at `to`.
     pub(crate) fn rename(&self, from: &Path, to: &Path) -> Result<()> {
         self.0.ledger().admit(to, 0, 0)?;
-        if let (Some(source), Some(_)) = (self.in_directory(from), self.find(to)) {
+        let source = self.in_directory(from);
+        if let (Some(source), Some(_)) = (&source, self.find(to)) {
             self.0
                 .ledger()
                 .on_disk(source.ino(), Disk::on_replacing)
@@ -349,6 +357,9 @@ impl Overlay {
         }
         self.vacate(to)?;
         fs::rename(self.prepare(from)?, self.prepare(to)?)?;
+        if source.is_some_and(|it| it.is_dir()) {
+            self.forget_folders();
+        }
         let change = NameChange::Rename(from.to_owned(), to.to_owned(), self.hide(from));
         if let Some(disk) = &mut self.0.ledger().disk {
             disk.accesses.push(crate::DiskAccess::Rename(to.to_owned()));
@@ -369,68 +380,10 @@ impl Overlay {
         Ok(())
     }
 
-    /// Reads the whole directory, unless it is too large for a template or has hard links.
-    pub(crate) fn image(&self) -> Option<Image> {
-        let mut ledger = self.0.ledger().clone();
-        let notes = std::mem::take(&mut ledger.notes);
-        let mut image = Image {
-            entries: Vec::new(),
-            ledger,
-        };
-        let Some(root) = self.0.existing() else {
-            return Some(image);
-        };
-        let mut folders = vec![PathBuf::from("/")];
-        while let Some(folder) = folders.pop() {
-            for entry in fs::read_dir(below(root, &folder)).ok()? {
-                let entry = entry.ok()?;
-                let (path, metadata) = (folder.join(entry.file_name()), entry.metadata().ok()?);
-                let content = match metadata.file_type() {
-                    kind if kind.is_dir() => Content::Folder,
-                    _ if metadata.nlink() > 1 || image.ledger.used_bytes > IMAGE_BYTES => {
-                        return None;
-                    }
-                    kind if kind.is_symlink() => Content::Link(fs::read_link(entry.path()).ok()?),
-                    _ => Content::File(fs::read(entry.path()).ok()?),
-                };
-                folders.extend(metadata.is_dir().then(|| path.clone()));
-                image
-                    .entries
-                    .push((path, content, notes.get(&metadata.ino()).copied()));
-            }
-        }
-        Some(image)
-    }
-
-    /// Replaces the contents of the directory.
-    pub(crate) fn restore(&self, image: &Image) -> Result<()> {
-        if !self.is_empty() {
-            self.0.wipe()?;
-        }
-        let mut ledger = image.ledger.clone();
-        for (path, content, note) in &image.entries {
-            let real_inode = self.put(path, content)?;
-            ledger.notes.extend(note.map(|note| (real_inode, note)));
-        }
-        *self.0.ledger() = ledger;
-        Ok(())
-    }
-
     /// Whether an open file is still found by the path that opened it.
     pub(crate) fn can_reopen(&self, file: &OpenFile) -> bool {
         file.own.is_none()
             || file.own == self.in_directory(&file.path).map(|metadata| metadata.ino())
-    }
-
-    /// Turns a template's open file into the same file of this directory.
-    pub(crate) fn reopen(&self, file: &mut OpenFile) -> Result<()> {
-        if file.own.is_some() {
-            *file = OpenFile {
-                position: file.position,
-                ..self.open(&file.path, true)?
-            };
-        }
-        Ok(())
     }
 }
 

@@ -123,7 +123,7 @@ impl Machine {
         );
         let is_alone = self.processes.len() == 1 && is_single && self.process().timers.is_empty();
         let is_over = self.processor.forced_ms + busy_ms > self.limits.busy_ms;
-        if self.tracee().resident_bytes() > self.limits.memory_bytes {
+        if self.tracee().resident_bytes(&["RssAnon:", "RssShmem:"]) > self.limits.memory_bytes {
             self.ending = Some(Ending::MemoryLimit(self.limits.memory_bytes));
             self.is_repeatable = false;
         } else if is_over && is_first {

@@ -75,7 +75,9 @@ impl Machine {
             _ if now < self.processor.busy_until => self.processor.busy_until,
             _ => {
                 let (call_ns, most_stops) = self.speed();
-                let next = self.run_threads(stops + most_stops)?;
+                let next = self.run_threads(stops + most_stops);
+                netsplit_raw::go_home();
+                let next = next?;
                 self.processor.busy_until =
                     now + call_ns * (self.stops - stops) + self.pay_for_bytes();
                 next.max(self.processor.busy_until)
@@ -199,6 +201,7 @@ impl Machine {
 
     /// Runs the current thread until it waits, ends, or has to make way.
     fn take_turn(&mut self, last_stop: u64) -> Result<()> {
+        self.visit();
         let mut outcome = self.end_wait()?;
         match outcome {
             Outcome::Return(value) => self.trace_end_of_wait(Some(value)),
@@ -332,20 +335,22 @@ impl Machine {
     }
 
     fn run_to_stop(&mut self) -> Result<Outcome> {
-        // The pin lifts them when the last guest of this thread has gone.
-        if self.pin.is_some() {
-            netsplit_raw::set_traps(!self.process().is_go);
-        }
         self.wire_outputs()?;
+        self.visit();
         self.publish_clock()?;
         self.load_vectors()?;
-        self.tracee().set_registers(&self.thread().registers)?;
+        let Some(mut stop) = self.run_thread()? else {
+            self.count_call();
+            return self.answer_new();
+        };
         let mut busy_ms = 0;
         loop {
-            match self.tracee().resume(None)? {
+            match stop {
                 Stop::Call if self.tracee().answer_memory_call()? => {}
                 Stop::Call | Stop::Signal(Signal::SIGSYS) => {
-                    return self.count_stop().and_then(|()| self.answer_new());
+                    self.count_stop()?;
+                    self.learn_from_stop()?;
+                    return self.answer_new();
                 }
                 Stop::Signal(Signal::SIGSEGV) if self.tracee().answer_cpuid()? => {}
                 Stop::Signal(Signal::SIGXFSZ) => {
@@ -381,12 +386,18 @@ impl Machine {
                     return Err(Failure::Lost(format!("it got past the filter: {stop:?}")));
                 }
             }
+            stop = self.tracee().resume(None)?;
         }
     }
 
     fn count_stop(&mut self) -> Result<()> {
-        let registers = self.tracee().registers()?;
-        self.thread_mut().registers = registers;
+        self.thread_mut().registers = self.tracee().registers()?;
+        self.count_call();
+        Ok(())
+    }
+
+    fn count_call(&mut self) {
+        let registers = &self.thread().registers;
         let place = [
             self.thread().id as u64,
             registers.call().number as u64,
@@ -399,7 +410,6 @@ impl Machine {
             .fold(self.path, |path, word| path.word(word));
         self.stops += 1;
         self.process_mut().stops += 1;
-        Ok(())
     }
 
     fn on_fault(&mut self, signal: Signal) -> Result<Outcome> {

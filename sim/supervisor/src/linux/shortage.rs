@@ -14,13 +14,20 @@ use super::x86_64::Call;
 use super::x86_64::filter::is_plain_memory;
 
 /// No machine grants so long a mapping, so its failure is the guest's own.
-const ABSURD_BYTES: u64 = 1 << 46;
+pub(crate) const ABSURD_BYTES: u64 = 1 << 46;
 
 /// Whether guests inherit a limit of their address space. Their calls for memory then stop, so that a refusal is seen.
 pub(crate) static IS_ADDRESS_SPACE_LIMITED: LazyLock<bool> = LazyLock::new(|| {
     let is_limited = |it| getrlimit(it).is_ok_and(|(soft, _)| soft != libc::RLIM_INFINITY);
     is_limited(Resource::RLIMIT_AS) || is_limited(Resource::RLIMIT_DATA)
 });
+
+/// The memory of the machine, or that of the container if that is less.
+pub(crate) fn memory_bytes() -> u64 {
+    let of_container = std::fs::read_to_string("/sys/fs/cgroup/memory.max").unwrap_or_default();
+    let of_machine = nix::sys::sysinfo::sysinfo().map_or(0, |it| it.ram_total());
+    of_machine.min(of_container.trim().parse().unwrap_or(u64::MAX))
+}
 
 fn no_space() -> Failure {
     Failure::Lost(format!(
@@ -87,7 +94,7 @@ impl Machine {
     /// Fails if a bad address in a call can be a page of a mapped file for which there is no space.
     pub(super) fn check_bad_address(&self) -> Result<()> {
         let is_full = |root| statvfs(root).is_ok_and(|it| it.blocks_available() == 0);
-        match self.has_shared_memory && self.overlay.0.existing().is_some_and(is_full) {
+        match self.has_shared_memory() && self.overlay.0.existing().is_some_and(is_full) {
             true => Err(no_space()),
             false => Ok(()),
         }

@@ -18,6 +18,7 @@ use nix::sys::memfd::{MFdFlags, memfd_create};
 use super::Machine;
 use super::failure::Result;
 use super::objects::{Kind, STDIN};
+use super::process::Process;
 use super::x86_64::filter::{Filter, is};
 use crate::Ending;
 
@@ -74,6 +75,21 @@ impl DirectStdin {
         fcntl(&writer, FcntlArg::F_SETFL(OFlag::O_NONBLOCK))?;
         Ok(Self { reader, writer })
     }
+
+    /// Takes what the guest has not read.
+    fn drain(&self) -> Vec<u8> {
+        let mut unread = Vec::new();
+        // The read ends with EAGAIN when the pipe is empty.
+        let _ = (&self.reader).read_to_end(&mut unread);
+        unread
+    }
+
+    /// The same, but it stays there.
+    pub(crate) fn peek(&self) -> Result<Vec<u8>> {
+        let unread = self.drain();
+        (&self.writer).write_all(&unread)?;
+        Ok(unread)
+    }
 }
 
 impl Output {
@@ -92,6 +108,7 @@ impl Output {
         let Some(file) = &self.file else {
             return Ok(());
         };
+        netsplit_raw::go_home();
         let mut block = [0; 4096];
         while self.bytes.len() as u64 <= most {
             let length = file.read_at(&mut block, self.offset)?;
@@ -145,7 +162,10 @@ impl Machine {
                 Target::BrokenPipe => None,
             };
             let opened = file
-                .map(|file| self.tracee().share(file, libc::O_WRONLY | libc::O_APPEND))
+                .map(|file| {
+                    self.tracee()
+                        .share(&**file, libc::O_WRONLY | libc::O_APPEND)
+                })
                 .transpose()?;
             self.tracee().inject(
                 libc::SYS_dup2,
@@ -168,6 +188,7 @@ impl Machine {
         if pipe.bytes.is_empty() {
             return false;
         }
+        netsplit_raw::go_home();
         let Ok(length) = (&direct.writer).write(pipe.bytes.make_contiguous()) else {
             return false;
         };
@@ -177,14 +198,25 @@ impl Machine {
         true
     }
 
+    /// Gives a copy a real pipe of its own, with these bytes.
+    pub(super) fn renew_direct_stdin(&mut self, unread: &[u8]) -> Result<()> {
+        let (reader, mut writer) = std::io::pipe()?;
+        writer.write_all(unread)?;
+        for Process { tracee, .. } in &self.processes {
+            let opened = tracee.share(&reader, libc::O_RDONLY | libc::O_NONBLOCK)?;
+            tracee.inject(libc::SYS_dup2, &[opened, 0])?;
+            tracee.inject(libc::SYS_close, &[opened])?;
+        }
+        self.direct_stdin = Some(Rc::new(DirectStdin::new(reader, writer)?));
+        Ok(())
+    }
+
     /// From now on the supervisor answers reads of stdin. That is needed once a guest does more with it than Go's poller does.
     pub(super) fn stop_direct_stdin(&mut self) -> Result<()> {
         let Some(direct) = self.direct_stdin.take() else {
             return Ok(());
         };
-        let mut unread = Vec::new();
-        // The read ends with EAGAIN when the pipe is empty.
-        let _ = (&direct.reader).read_to_end(&mut unread);
+        let mut unread = direct.drain();
         let pipe = self.objects.pipe(STDIN);
         unread.extend(&pipe.bytes);
         (pipe.bytes, pipe.has_direct_bytes) = (unread.into(), false);

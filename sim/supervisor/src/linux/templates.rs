@@ -1,20 +1,19 @@
 //! Starts interpreters from templates.
 //!
 //! An interpreter takes 30 to 500 ms until it waits for its first input, and a fork of it takes one. So that part, the boot, is made to
-//! depend on a [`Key`] only, and its result is kept. The guest is always a fork, whether the template was found or made just now.
+//! depend on a [`Key`] only, and its result is kept. A guest cannot tell whether it is a copy.
 //! Generators are seeded in the boot, so each node, each life and each of a few classes of seeds has a template of its own.
 
 use std::cell::RefCell;
 use std::sync::{Arc, Weak};
 
-use super::affinity::Pin;
 use super::clocks::{MILLISECOND, SECOND};
-use super::failure::Result;
+use super::failure::Failure;
+use super::frozen::Frozen;
 use super::launch::Invocation;
 use super::machine::life_seed;
-use super::overlay::{Image, Overlay};
+use super::overlay::Overlay;
 use super::process::{Process, Reason, all_threads};
-use super::stdio::Output;
 use super::{Executable, Machine, environment};
 use crate::{Clock, Directory, Limits, Start, StartError};
 
@@ -35,14 +34,13 @@ struct Key {
     seed: u64,
     wall_ns: u64,
     limits: Limits,
+    is_plain: bool,
 }
 
 struct Template {
     program: Weak<Executable>,
     key: Key,
-    machine: Machine,
-    files: Image,
-    bytes: u64,
+    frozen: Frozen,
     last_use: u64,
 }
 
@@ -82,19 +80,18 @@ pub(super) fn start(
     program: &Arc<Executable>,
     start: &Start,
     directory: &Directory,
-    pin: Option<&Pin>,
 ) -> Result<Machine, StartError> {
     // The boot lies before the start, so the wall clock does not go back after it.
     let wall_ns =
         (start.clock.wall_ns / SECOND * SECOND).saturating_sub(LONGEST_BOOT + MILLISECOND);
     let key = Key {
         name: start.name.clone(),
-        seed: life_seed(start.seed % SEED_CLASSES, start),
+        seed: life_seed(start.seed % SEED_CLASSES, &start.name, start.life),
         wall_ns,
         limits: start.limits,
+        is_plain: start.is_plain,
     };
-    let overlay = Overlay(directory.clone());
-    if !overlay.is_empty() {
+    if !Overlay(directory.clone()).is_empty() {
         return boot(program, start, directory, &key);
     }
     CACHE.with_borrow_mut(|cache| {
@@ -107,33 +104,26 @@ pub(super) fn start(
         });
         // A template that was killed from outside is made anew.
         if let Some(template) = found.map(|index| cache.templates.swap_remove(index))
-            && let Ok(copy) = template.copy(&overlay, pin)
+            && let Some(Some(copy)) = template.frozen.thaw(directory)
         {
             cache.keep(template);
             return Ok(copy);
         }
-        let mut machine = boot(program, start, directory, &key)?;
-        let Some(files) = machine.image() else {
-            return Ok(machine);
-        };
-        machine.overlay = Overlay(Directory::new());
-        machine.outputs.iter_mut().for_each(Output::close);
-        let bytes = machine
-            .processes
-            .iter()
-            .map(|process| process.tracee.resident_bytes())
-            .sum();
-        let template = Template {
-            program: Arc::downgrade(program),
-            key,
-            machine,
-            files,
-            bytes,
-            last_use: 0,
-        };
-        let copy = template.copy(&overlay, pin)?;
-        cache.keep(template);
-        Ok(copy)
+        if !Overlay(directory.clone()).is_empty() {
+            directory.wipe().map_err(Failure::from)?;
+        }
+        let machine = boot(program, start, directory, &key)?;
+        if let Some(frozen) =
+            Frozen::of(directory, Some(&machine)).filter(|_| machine.ending.is_none())
+        {
+            cache.keep(Template {
+                program: Arc::downgrade(program),
+                key,
+                frozen,
+                last_use: 0,
+            });
+        }
+        Ok(machine)
     })
 }
 
@@ -170,10 +160,6 @@ fn boot(
             .map_or(&machine.newest_binary, |process| &process.binary)
             .clone()
     });
-    // The wall clock is about to jump to the true start, which must not end any wait.
-    all_threads(&mut machine.processes)
-        .filter_map(|thread| thread.wait.as_mut())
-        .for_each(|wait| wait.deadline.wall_ns = None);
     Ok(machine)
 }
 
@@ -197,15 +183,20 @@ fn look_behind_shim(program: &Executable) -> Option<Invocation> {
 }
 
 impl Machine {
-    fn run_until_input_is_awaited(&mut self) {
+    /// Runs the guest on a clock of its own.
+    pub(crate) fn run_until_input_is_awaited(&mut self) {
         let end = self.clocks.now + LONGEST_BOOT;
         loop {
             let next = self.advance();
             if next > end || self.reader().is_some() {
-                return;
+                break;
             }
             self.clocks.now = next;
         }
+        // The wall clock is about to jump to the true start, which must not end any wait.
+        all_threads(&mut self.processes)
+            .filter_map(|thread| thread.wait.as_mut())
+            .for_each(|wait| wait.deadline.wall_ns = None);
     }
 
     /// The process that waits for input.
@@ -223,50 +214,14 @@ impl Machine {
                 .any(|thread| thread.reason().is_some_and(is_for_input))
         })
     }
-
-    /// The guest's files, if the guest can serve as a template.
-    fn image(&mut self) -> Option<Image> {
-        let mut threads = self.processes.iter().flat_map(|process| &process.threads);
-        let is_in_vfork = threads.any(|thread| matches!(thread.reason(), Some(Reason::Vfork(_))));
-        let can_reopen = self
-            .objects
-            .open_files()
-            .all(|file| self.overlay.can_reopen(file));
-        let fits = self.ending.is_none()
-            && self.is_repeatable
-            && !self.has_shared_memory
-            && !is_in_vfork
-            && can_reopen;
-        fits.then(|| self.overlay.image()).flatten()
-    }
-}
-
-impl Template {
-    fn copy(&self, overlay: &Overlay, pin: Option<&Pin>) -> Result<Machine> {
-        let mut copy = self.machine.clone();
-        for process in &mut copy.processes {
-            if let Some(pin) = pin {
-                pin.attract(process.tracee.pid());
-            }
-            process.tracee = process.fork_tracee(false)?;
-            process.wiring = process.wiring.stale();
-        }
-        copy.outputs.iter_mut().try_for_each(Output::open)?;
-        overlay.restore(&self.files)?;
-        copy.objects
-            .open_files()
-            .try_for_each(|file| overlay.reopen(file))?;
-        copy.overlay = overlay.clone();
-        Ok(copy)
-    }
 }
 
 impl Cache {
     fn keep(&mut self, mut template: Template) {
-        let bytes = template.bytes;
+        let bytes = template.frozen.bytes;
         let is_full = |all: &[Template]| {
             all.len() >= MOST_TEMPLATES
-                || all.iter().map(|kept| kept.bytes).sum::<u64>() + bytes > MOST_BYTES
+                || all.iter().map(|kept| kept.frozen.bytes).sum::<u64>() + bytes > MOST_BYTES
         };
         if is_full(&self.templates) {
             self.templates

@@ -2,13 +2,13 @@
 
 use std::cell::Cell;
 use std::ffi::OsString;
-use std::fs::File;
 use std::io::{IoSlice, IoSliceMut};
 use std::os::fd::AsRawFd;
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
+use netsplit_raw::AREAS;
 use nix::errno::Errno;
 use nix::libc;
 use nix::sys::ptrace;
@@ -18,6 +18,7 @@ use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
 use nix::unistd::Pid;
 
 use super::failure::{Failure, Result, fail};
+use super::visits::Hosting;
 use super::x86_64::{PAGE_SIZE, Registers, SCRATCH};
 
 /// The processor time between two signals of the watchdog.
@@ -37,6 +38,20 @@ pub(crate) enum Stop {
     Halted,
 }
 
+impl Stop {
+    /// The stop with this signal, and above its lowest byte this event of ptrace.
+    pub(crate) fn of(status: i32) -> Self {
+        match (status >> 8, Signal::try_from(status)) {
+            (libc::PTRACE_EVENT_SECCOMP, _) => Self::Call,
+            (libc::PTRACE_EVENT_FORK, _) => Self::Forked,
+            (libc::PTRACE_EVENT_EXEC, _) => Self::Executed,
+            (_, Ok(Signal::SIGPROF)) => Self::Tick,
+            (_, Ok(signal)) => Self::Signal(signal),
+            _ => Self::Halted,
+        }
+    }
+}
+
 /// A stopped process. The last clone to be dropped kills and reaps it.
 #[derive(Clone)]
 pub(crate) struct Tracee(Rc<Child>);
@@ -44,6 +59,7 @@ pub(crate) struct Tracee(Rc<Child>);
 struct Child {
     pid: Pid,
     reaped: Cell<bool>,
+    hosting: Hosting,
 }
 
 /// The failure of a request to ptrace.
@@ -61,25 +77,32 @@ pub(crate) fn bytes_of(words: &[u64]) -> Vec<u8> {
 
 impl Tracee {
     /// Takes over a child of this thread.
-    pub(crate) fn adopt(pid: Pid) -> Self {
+    pub(crate) fn adopt(pid: Pid, hosting: Hosting) -> Self {
         Self(Rc::new(Child {
             pid,
             reaped: Cell::new(false),
+            hosting,
         }))
     }
 
+    /// Its id. Whoever needs that is about to ask the kernel, and so goes home.
     pub(crate) fn pid(&self) -> Pid {
+        netsplit_raw::go_home();
         self.0.pid
+    }
+
+    #[inline]
+    pub(crate) fn hosting(&self) -> &Hosting {
+        &self.0.hosting
     }
 
     pub(crate) fn wait(&self) -> Result<Stop> {
         loop {
             return Ok(match waitpid(self.pid(), Some(WaitPidFlag::__WALL)) {
-                Ok(WaitStatus::PtraceEvent(_, _, libc::PTRACE_EVENT_SECCOMP)) => Stop::Call,
-                Ok(WaitStatus::PtraceEvent(_, _, libc::PTRACE_EVENT_FORK)) => Stop::Forked,
-                Ok(WaitStatus::PtraceEvent(_, _, libc::PTRACE_EVENT_EXEC)) => Stop::Executed,
-                Ok(WaitStatus::Stopped(_, Signal::SIGPROF)) => Stop::Tick,
-                Ok(WaitStatus::Stopped(_, signal)) => Stop::Signal(signal),
+                Ok(WaitStatus::PtraceEvent(_, signal, event)) => {
+                    Stop::of(signal as i32 | event << 8)
+                }
+                Ok(WaitStatus::Stopped(_, signal)) => Stop::of(signal as i32),
                 Ok(WaitStatus::Exited(..) | WaitStatus::Signaled(..)) | Err(Errno::ECHILD) => {
                     self.0.reaped.set(true);
                     return Err(lost(Errno::ESRCH));
@@ -148,9 +171,8 @@ impl Tracee {
                 "the kernel refused another process: {reason}"
             )));
         }
-        let child = Self::adopt(Pid::from_raw(
-            ptrace::getevent(self.pid()).map_err(lost)? as i32
-        ));
+        let pid = Pid::from_raw(ptrace::getevent(self.pid()).map_err(lost)? as i32);
+        let child = Self::adopt(pid, self.hosting().forked(pid, shares_memory));
         self.finish(None)?;
         child.wait()?;
         child.arm_watchdog()?;
@@ -165,7 +187,7 @@ impl Tracee {
     }
 
     /// Opens a file of the supervisor in the process, and returns the kernel's descriptor there.
-    pub(crate) fn share(&self, file: &File, flags: i32) -> Result<u64> {
+    pub(crate) fn share(&self, file: &impl AsRawFd, flags: i32) -> Result<u64> {
         let path = format!("/proc/{}/fd/{}", std::process::id(), file.as_raw_fd());
         self.write_path(SCRATCH, Path::new(&path))?;
         let opened = self.inject(libc::SYS_open, &[SCRATCH, flags as u64]);
@@ -174,14 +196,12 @@ impl Tracee {
         })
     }
 
-    /// The memory that the process really occupies, without the files that it maps.
-    pub(crate) fn resident_bytes(&self) -> u64 {
+    /// The memory that the process really occupies, in these lines of its `status`.
+    pub(crate) fn resident_bytes(&self, kinds: &[&str]) -> u64 {
         let status =
             std::fs::read_to_string(format!("/proc/{}/status", self.pid())).unwrap_or_default();
-        let sizes = status.lines().filter_map(|line| {
-            line.strip_prefix("RssAnon:")
-                .or(line.strip_prefix("RssShmem:"))
-        });
+        let size = |line| kinds.iter().find_map(|it| str::strip_prefix(line, it));
+        let sizes = status.lines().filter_map(size);
         sizes
             .filter_map(|size| size.split_whitespace().next()?.parse::<u64>().ok())
             .sum::<u64>()
@@ -189,6 +209,13 @@ impl Tracee {
     }
 
     pub(crate) fn read_into(&self, address: u64, bytes: &mut [u8]) -> Result<()> {
+        if self
+            .hosting()
+            .host()
+            .is_some_and(|it| it.read(address, bytes))
+        {
+            return Ok(());
+        }
         let remote = [RemoteIoVec {
             base: address as usize,
             len: bytes.len(),
@@ -238,6 +265,16 @@ impl Tracee {
     }
 
     pub(crate) fn write(&self, address: u64, bytes: &[u8]) -> Result<()> {
+        if self
+            .hosting()
+            .host()
+            .is_some_and(|it| it.write(address, bytes))
+        {
+            return Ok(());
+        }
+        if AREAS.contains(&address) && !bytes.is_empty() {
+            return fail(Errno::EFAULT);
+        }
         let remote = [RemoteIoVec {
             base: address as usize,
             len: bytes.len(),
@@ -276,12 +313,15 @@ fn transferred(result: nix::Result<usize>, expected: usize) -> Result<()> {
 
 impl Drop for Child {
     fn drop(&mut self) {
+        netsplit_raw::go_home();
         // Once it is reaped, its id may belong to a stranger.
         if self.reaped.get() {
             return;
         }
         let _ = kill(self.pid, Signal::SIGKILL);
         loop {
+            // A host stops once more before its end.
+            let _ = ptrace::cont(self.pid, None);
             match waitpid(self.pid, Some(WaitPidFlag::__WALL)) {
                 Ok(WaitStatus::Exited(..) | WaitStatus::Signaled(..)) => return,
                 Ok(_) | Err(Errno::EINTR) => {}

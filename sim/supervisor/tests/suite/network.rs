@@ -35,7 +35,7 @@ fn second_connect_of_a_socket_is_another_connection() {
         let [Departure::Connect(id, ..)] = guest.take_departures()[..] else {
             panic!("the guest has not asked for one connection");
         };
-        guest.deliver(Arrival::Refused(id), clock(0));
+        guest.deliver(&Arrival::Refused(id), clock(0));
         id
     });
     assert_ne!(ids[0], ids[1]);

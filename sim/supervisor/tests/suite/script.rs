@@ -150,7 +150,7 @@ impl Cluster {
             }
             _ => unreachable!(),
         };
-        self.guests[node].deliver(arrival, now);
+        self.guests[node].deliver(&arrival, now);
     }
 
     /// Runs all guests until nothing is on the wire, and returns their next deadline.

@@ -57,6 +57,7 @@ pub use self::parts::parts_of;
 pub(crate) use self::refused::refused_choices;
 use self::scale::Scale;
 pub use self::survives::{check_survives, survivable};
+pub use self::swept_file::SHARED_STARTS;
 use self::swept_file::SweptFile;
 use crate::faults::link_rule::PacketFaults;
 use crate::random::rng::Rng;

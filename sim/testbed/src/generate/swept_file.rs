@@ -23,6 +23,15 @@ use crate::scenario::{ModeInfo, ScenarioError, Setup, Source};
 const MOTIFS: usize = 75;
 const DENSE: usize = 33;
 
+/// So many consecutive seeds have so many starts among them.
+const SEEDS_OF_STARTS: u64 = 256;
+/// The starts that consecutive seeds of a sweep take in turn.
+pub const SHARED_STARTS: u64 = 4;
+
+const LATENCIES: [&str; SHARED_STARTS as usize] =
+    ["100us..1ms", "1ms..5ms", "1ms..5ms", "5ms..20ms"];
+const FLUSHES: [&str; 3] = ["200us..1ms", "1ms..5ms", "5ms..30ms"];
+
 /// A bound on outages that is at least so long does not depend on the latency.
 const LONG_OUTAGE: Span = Span::secs(1);
 
@@ -50,6 +59,8 @@ pub(super) struct SweptFile {
     setup: Setup,
     /// Whether only one server loses power.
     one_loses_power: bool,
+    /// Whether its scenarios have one of a few starts.
+    shares_starts: bool,
     document: Document,
     /// Names under `survives` of the faults that its servers cannot have.
     unfit: Vec<String>,
@@ -96,6 +107,7 @@ impl ScenarioGenerator {
             document: Document::read(&setup.source)?,
             setup,
             one_loses_power: false,
+            shares_starts: false,
         };
         Ok(ScenarioGenerator {
             file: Some(file),
@@ -109,6 +121,13 @@ impl ScenarioGenerator {
         self.file
             .iter_mut()
             .for_each(|it| it.one_loses_power = is_limited);
+        self
+    }
+
+    /// Gives the scenario one of a few starts, if a file of real servers is swept. A run then goes on from a copy of its servers.
+    #[must_use]
+    pub fn sharing_starts(mut self) -> ScenarioGenerator {
+        self.file.iter_mut().for_each(|it| it.shares_starts = true);
         self
     }
 
@@ -160,7 +179,16 @@ impl SweptFile {
     ) -> Result<(Document, String), ScenarioError> {
         let mut document = self.document.with_faults(Vec::new());
         let (mut setup, mut rng) = (self.setup.clone(), Rng::of_scale(seed));
-        vary_delays(&mut document, &mut setup, &mode, &mut rng);
+        let mut delays = [rng.one(&LATENCIES), rng.one(&FLUSHES)];
+        if self.shares_starts {
+            let (round, index) = (seed / SEEDS_OF_STARTS, seed % SHARED_STARTS);
+            // The first round has a fast network with a slow disk, and the reverse.
+            let flush = FLUSHES[((round + [2, 1, 0, 1][index as usize]) % 3) as usize];
+            delays = [LATENCIES[index as usize], flush];
+            let start = (round * SHARED_STARTS + index) as i64;
+            document.set(&["options", "start_seed"], Some(start.into()));
+        }
+        vary_delays(&mut document, &mut setup, &mode, delays);
         if document.at(&["expect", "violated"]).is_some() {
             document.set(&["expect", "violated"], None);
             document.set(&["expect", "beyond_fault_model"], Some(true.into()));
@@ -375,9 +403,12 @@ fn draw_faults(
 }
 
 /// Varies the latency and the time of a sync, unless the file sets them or depends on them.
-fn vary_delays(document: &mut Document, setup: &mut Setup, mode: &ModeInfo, rng: &mut Rng) {
-    let latency = rng.one(&["100us..1ms", "1ms..5ms", "1ms..5ms", "5ms..20ms"]);
-    let flush = rng.one(&["200us..1ms", "1ms..5ms", "5ms..30ms"]);
+fn vary_delays(
+    document: &mut Document,
+    setup: &mut Setup,
+    mode: &ModeInfo,
+    [latency, flush]: [&str; 2],
+) {
     let is_tight = setup
         .expect
         .unavailable_with_majority

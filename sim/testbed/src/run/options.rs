@@ -20,6 +20,8 @@ pub struct RunOptions<'a> {
     pub measures: Measures,
     /// Is told what happens.
     pub observer: Option<Observer<'a>>,
+    /// Whether its programs run from their start under plain ptrace, where they can damage nothing of netsplit. That is slower.
+    pub is_plain: bool,
 }
 
 impl RunOptions<'_> {
@@ -35,6 +37,15 @@ impl RunOptions<'_> {
     #[must_use]
     pub fn measuring(self, measures: Measures) -> Self {
         RunOptions { measures, ..self }
+    }
+
+    /// The same, without any shortcut for programs.
+    #[must_use]
+    pub fn plain(self) -> Self {
+        RunOptions {
+            is_plain: true,
+            ..self
+        }
     }
 
     /// The orders of the director. The run gets one if it has none.

@@ -38,7 +38,7 @@ impl dyn Runnable + '_ {
         let confirms = self.setup().program.is_some() && options.director.is_none();
         let again = RunOptions {
             probe: options.probe.clone().filter(|_| confirms),
-            ..RunOptions::default()
+            ..RunOptions::default().plain()
         };
         let mut run = self.start(seed, options).finish();
         if confirms {

@@ -162,6 +162,7 @@ impl<'a> Validator<'a> {
             seeds: self.seeds(&file.seeds)?,
             length,
             waits_for_setup: false,
+            start_seed: None,
             calm: self.recovery_scope(file.heal.as_ref())?,
             network,
             disk: self.disk(&file.disk, &machine)?,

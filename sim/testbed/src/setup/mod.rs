@@ -97,6 +97,8 @@ pub struct Setup {
     pub length: Span,
     /// Whether the fault phase begins only when a process says that the system is set up, and its times count from there.
     pub waits_for_setup: bool,
+    /// The seed of the machines and the network until [`Order::Vary`](crate::world::director::Order::Vary), if not that of the run.
+    pub start_seed: Option<u64>,
     /// Placement of nodes.
     pub zones: Zones,
     /// Links.

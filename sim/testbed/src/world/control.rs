@@ -94,10 +94,10 @@ impl Drop for Entered {
 }
 
 impl<'a> Control<'a> {
-    pub(super) fn new(env: &Environment, runtime: Runtime) -> Control<'a> {
+    pub(super) fn new(env: &Environment, seed: u64, runtime: Runtime) -> Control<'a> {
         Control {
             runtime,
-            seed: env.seed,
+            seed,
             has_begun: false,
             recovers: true,
             events_at_this_time: 0,

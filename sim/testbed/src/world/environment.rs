@@ -84,6 +84,9 @@ pub(crate) trait Processes {
     /// Nodes of the external simulator, if it executes this run.
     fn external(&mut self) -> Option<&mut dyn ExternalSimulator>;
 
+    /// Varies the later draws of all timers.
+    fn vary_timers(&mut self, salt: u64);
+
     /// Boots a process with the contents of its disk.
     fn boot(&mut self, env: &mut Environment, slot: usize);
     /// Crashes a process, which loses a random suffix of its unflushed writes; returns the number of unflushed writes.
@@ -267,18 +270,18 @@ impl<'a> Environment<'a> {
         let kinds = (setup.messages.len(), setup.events.len());
         let (ids, servers) = (setup.nodes(), setup.servers.len());
         let zones: Vec<Option<u16>> = ids.iter().map(|id| setup.zones.of(*id)).collect();
-        let machines = (0..).zip(&ids);
+        let (machines, of_start) = ((0..).zip(&ids), setup.start_seed.unwrap_or(seed));
         Environment {
-            seed,
+            seed: of_start,
             now: Time::ZERO,
             origin: Time::ZERO,
             set_up: None,
             node_index: NodeIndex::new(&ids),
             machines: machines
-                .map(|(slot, id)| Machine::new(seed, slot, *id, setup))
+                .map(|(slot, id)| Machine::new(of_start, slot, *id, setup))
                 .collect(),
             cpu_costs: setup.cpu.counts(),
-            network: Network::new(seed, &setup.network, &zones, servers, kinds.0),
+            network: Network::new(of_start, &setup.network, &zones, servers, kinds.0),
             clogs: Clogs::default(),
             streams: Streams::new(setup.network.window, NodeIndex::new(&ids), ids.len()),
             dns: NameService::new(servers, ids.len()),
@@ -341,12 +344,18 @@ impl<'a> Environment<'a> {
         }
     }
 
-    /// Varies all later draws that depend on no protocol.
-    pub(crate) fn vary(&mut self, salt: u64) {
-        self.seed ^= salt;
-        self.network.vary(salt);
+    /// Varies all later draws.
+    pub(crate) fn vary(&mut self, nodes: &mut dyn Processes, salt: u64) {
         self.clients.workload.vary(salt);
         self.schedule.vary(salt);
+        self.vary_machines(nodes, salt);
+    }
+
+    /// The same but for those of the workload and the faults.
+    pub(crate) fn vary_machines(&mut self, nodes: &mut dyn Processes, salt: u64) {
+        self.seed ^= salt;
+        self.network.vary(salt);
+        nodes.vary_timers(salt);
         for machine in &mut self.machines {
             machine.disk_draws = machine.disk_draws.varied(salt);
         }

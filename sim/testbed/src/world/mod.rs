@@ -182,7 +182,7 @@ impl<'a, M: Mode> World<'a, M> {
         let mut env = Environment::new(scenario, seed);
         let mut all = Vec::with_capacity(env.ids.len());
         for (slot, id) in (0..).zip(&env.ids) {
-            let mut node = Node::new(seed, slot);
+            let mut node = Node::new(env.seed, slot);
             if let Some(injected) = scenario.mistake.filter(|_| !id.is_client()) {
                 node.bug = Some((injected.plant)());
             }
@@ -211,7 +211,7 @@ impl<'a, M: Mode> World<'a, M> {
         if let Scheduler::External(_) = nodes.events {
             env.network.use_external();
         }
-        let control = Control::new(&env, runtime);
+        let control = Control::new(&env, seed, runtime);
         World {
             env,
             nodes,
@@ -287,10 +287,7 @@ impl<'a, M: Mode> World<'a, M> {
 
     /// Changes all later draws.
     pub(crate) fn vary(&mut self, salt: u64) {
-        self.env.vary(mix(salt));
-        for node in &mut self.nodes.all {
-            node.timers.vary(mix(salt));
-        }
+        self.env.vary(&mut self.nodes, mix(salt));
     }
 
     /// Leaves out the faults that have not begun.

@@ -56,8 +56,8 @@ impl Client {
         let Some(Running { hosted, .. }) = &mut self.command else {
             return;
         };
-        let output = hosted.step(run, &self.links, now, out);
-        hosted.send(run, &mut self.links, out);
+        let mut output = hosted.step(run, &self.links, now, out);
+        hosted.send(run, &mut self.links, &mut output, out);
         hosted.log.add([output.stdout, output.stderr].concat());
         if output.ending.is_some() {
             self.end_command(run, output.ending, out);
@@ -97,6 +97,7 @@ impl Client {
             (Some((op, _)), None) => out.respond(op, Outcome::Unknown),
             (None, Some(Ending::Exit(0))) => {
                 run.setup_done += 1;
+                run.end_shared_start();
                 run.complaints.remove(&self.me);
                 out.arm(Timer::Poll, Span::micros(1));
             }

@@ -37,8 +37,8 @@ impl Client {
 
     pub(super) fn run_program(&mut self, run: &mut Run, now: Now, out: &mut Outbox<System>) {
         while let Some(hosted) = &mut self.program {
-            let output = hosted.step(run, &self.links, now, out);
-            hosted.send(run, &mut self.links, out);
+            let mut output = hosted.step(run, &self.links, now, out);
+            hosted.send(run, &mut self.links, &mut output, out);
             hosted.log.add(output.stderr);
             let is_fed = self.call(run, now, Some(clients::Input::Output(output.stdout)), out);
             if let Some(ending) = output.ending {

@@ -4,9 +4,10 @@ use std::sync::Arc;
 
 use netsplit::{MachineEvent, Outbox};
 use netsplit_format::words::SIGNALS;
-use netsplit_supervisor::{Ending, Guest, Harm};
+use netsplit_supervisor::{CommandId, Ending, Harm};
 
 use super::Server;
+use crate::host::node::Node;
 use crate::output::trace_note;
 use crate::system::mode::System;
 use crate::system::shared::Run;
@@ -68,11 +69,11 @@ impl Server {
     }
 
     /// The guest, unless that is only a command of `init`.
-    fn guest(&mut self) -> Result<&mut Guest, String> {
+    fn guest(&self) -> Result<&Node, String> {
         let (me, is_installing) = (self.me, self.is_installing());
-        let hosted = self.hosted.as_mut().filter(|_| !is_installing);
+        let hosted = self.hosted.as_ref().filter(|_| !is_installing);
         hosted
-            .map(|it| &mut it.guest)
+            .map(|it| &it.node)
             .ok_or_else(|| format!("the server of {me} did not run"))
     }
 
@@ -82,10 +83,7 @@ impl Server {
             .operations
             .get(name)
             .ok_or("its program is missing")?;
-        let id = self
-            .guest()?
-            .run_command(&command.program)
-            .map_err(|it| it.to_string())?;
+        let id = self.guest()?.run_command(command.program.clone())?;
         trace_note(format_args!(
             "runs {}",
             printable(joined(&command.words, " "), 300)
@@ -94,12 +92,8 @@ impl Server {
         Ok(())
     }
 
-    pub(super) fn end_operations(&mut self, run: &mut Run) {
-        for (id, ending) in self
-            .hosted
-            .iter_mut()
-            .flat_map(|it| it.guest.take_ended_commands())
-        {
+    pub(super) fn end_operations(&mut self, run: &mut Run, ended: Vec<(CommandId, Ending)>) {
+        for (id, ending) in ended {
             let name = self.operations.remove(&id).unwrap_or_default();
             let text = format!("`{}` on {} {ending}", printable(&name, 200), self.me);
             trace_note(format_args!("{text}"));

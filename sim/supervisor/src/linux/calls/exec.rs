@@ -158,7 +158,6 @@ impl Machine {
         self.tracee()
             .inject(libc::SYS_dup2, &[opened, OWN_PROGRAM_DESCRIPTOR])?;
         self.tracee().inject(libc::SYS_close, &[opened])?;
-        self.has_shared_memory = true;
         self.process_mut().own_program = Some(path.to_owned());
         Ok(OWN_PROGRAM.into())
     }
@@ -201,7 +200,10 @@ impl Machine {
 
     /// Prepares the current process, which has just executed a program.
     pub(in crate::linux) fn enter_program(&mut self, mask: u64) -> Result<()> {
+        self.tracee().hosting().reset(false);
         let mut registers = self.tracee().add_pages()?;
+        let has_room = self.tracee().reserve_addresses()?;
+        self.tracee().hosting().reset(has_room && self.is_visited);
         registers.set_result(0);
         let entropy = self.entropy.bytes(16);
         let entry = self

@@ -211,30 +211,12 @@ impl Machine {
         self.overlay.open(&found.path, writes || real.is_own)
     }
 
-    /// A file of the real `/proc`, without the devices, inode numbers and real paths of `maps`.
+    /// A file of the real `/proc`.
     fn read_proc(&self, pid: Pid, name: &str) -> Result<Rc<[u8]>> {
-        let bytes = std::fs::read(format!("/proc/{pid}/{name}"))?;
-        if name != "maps" {
-            return Ok(bytes.into());
-        }
-        let mut clean = Vec::new();
-        for line in String::from_utf8_lossy(&bytes).lines() {
-            let fields: Vec<&str> = line.splitn(6, ' ').collect();
-            let path = self.overlay.guest_path(Path::new(
-                fields.get(5).map_or("", |path| path.trim_start()),
-            ));
-            let place = fields[..fields.len().min(3)].join(" ");
-            clean.extend(
-                [
-                    place.as_bytes(),
-                    b" 00:00 0 ",
-                    path.as_os_str().as_bytes(),
-                    b"\n",
-                ]
-                .concat(),
-            );
-        }
-        Ok(clean.into())
+        Ok(match name {
+            "maps" => self.maps_text(pid)?.into(),
+            _ => std::fs::read(format!("/proc/{pid}/{name}"))?.into(),
+        })
     }
 
     pub(super) fn writable(&self, number: u64) -> Result<&OpenFile> {

@@ -1,5 +1,6 @@
 //! The mappings that the filter does not let pass: of files, shared ones, and those that take their pages at once.
 
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 use nix::errno::Errno;
@@ -9,10 +10,12 @@ use super::{Answer, Outcome, Request, has, value};
 use crate::linux::Machine;
 use crate::linux::elf::Elf;
 use crate::linux::failure::{Result, fail};
+use crate::linux::mappings::{Backing, new_memory};
 use crate::linux::objects::{Device, Kind};
 use crate::linux::overlay::{Content, OpenFile};
-use crate::linux::x86_64::Call;
+use crate::linux::shortage::ABSURD_BYTES;
 use crate::linux::x86_64::filter::{ALWAYS, Filter};
+use crate::linux::x86_64::{Call, PAGE_SIZE};
 
 impl Machine {
     /// A file of the node's own that has lost its name, as the C library made one before this call existed.
@@ -38,33 +41,54 @@ impl Machine {
         }
         // Pages that come one by one are seen by the watchdog before they are too many.
         let mut flags = flags & !((libc::MAP_POPULATE | libc::MAP_LOCKED) as u64);
-        let (descriptor, is_changeable) = if has(flags, libc::MAP_ANONYMOUS) {
-            (u64::MAX, true)
-        } else if matches!(self.object(number)?.kind, Kind::Device(Device::Zero)) {
+        if has(flags, libc::MAP_ANONYMOUS)
+            || matches!(self.object(number)?.kind, Kind::Device(Device::Zero))
+        {
             flags |= libc::MAP_ANONYMOUS as u64;
-            (u64::MAX, true)
-        } else {
-            self.note_mapping(number, protection, flags)?;
-            self.kernel_descriptor(number)?
-        };
-        // Even a private mapping of the node's own file would tie a template to this directory.
-        self.has_shared_memory |=
-            is_changeable && (has(flags, libc::MAP_SHARED) || descriptor != u64::MAX);
+            return self.map_anonymous([address, length, protection, flags, u64::MAX, 0]);
+        }
+        self.note_mapping(number, protection, flags)?;
+        let descriptor = self.kernel_descriptor(number)?;
         let call = Call {
             number: libc::SYS_mmap,
             arguments: [address, length, protection, flags, descriptor, offset],
         };
         let mapped = self.tracee().map_memory(call, length)?;
+        let Kind::File(OpenFile { own, file, .. }) = self.object(number)?.kind.clone() else {
+            return Ok(Outcome::Return(mapped));
+        };
         let is_code = has(protection, libc::PROT_EXEC) && !has(flags, libc::MAP_SHARED);
-        if is_code
-            && descriptor != u64::MAX
-            && let Kind::File(open) = &self.object(number)?.kind
-            && let Some(library) = Elf::of(open.file.try_clone()?)
-        {
+        if is_code && let Some(library) = Elf::of(file.try_clone()?) {
             let part = offset..offset.saturating_add(length);
             self.tracee().trap_mapped_rdrand(&library, part, mapped)?;
         }
+        if let Some(real_inode) = own {
+            self.note_backing(Backing::File(real_inode), file)?;
+        }
         Ok(Outcome::Return(mapped))
+    }
+
+    /// Shared memory is a file of the supervisor, which can so copy the pages in use.
+    fn map_anonymous(&mut self, mut arguments: [u64; 6]) -> Answer {
+        let [_, length, _, flags, ..] = arguments;
+        let call = |arguments| Call {
+            number: libc::SYS_mmap,
+            arguments,
+        };
+        // The kernel refuses any other length.
+        if !has(flags, libc::MAP_SHARED) || !(1..ABSURD_BYTES).contains(&length) {
+            return self
+                .tracee()
+                .map_memory(call(arguments), length)
+                .map(Outcome::Return);
+        }
+        let memory = new_memory(length.next_multiple_of(PAGE_SIZE))?;
+        let descriptor = self.tracee().share(&*memory, libc::O_RDWR)?;
+        (arguments[3], arguments[4]) = (flags & !(libc::MAP_ANONYMOUS as u64), descriptor);
+        let mapped = self.tracee().map_memory(call(arguments), length);
+        self.tracee().inject(libc::SYS_close, &[descriptor])?;
+        self.note_backing(Backing::Memory(memory.metadata()?.ino()), memory)?;
+        mapped.map(Outcome::Return)
     }
 
     /// Notes a mapping of the file behind a descriptor: it may be code, or change the file without a call.
@@ -102,25 +126,24 @@ impl Machine {
         result.map(Outcome::Return)
     }
 
-    /// Opens a file of the guest in the kernel. Returns the descriptor there, and whether the file is the node's own.
-    fn kernel_descriptor(&mut self, number: u64) -> Result<(u64, bool)> {
+    /// Opens a file of the guest in the kernel. Returns the descriptor there.
+    fn kernel_descriptor(&mut self, number: u64) -> Result<u64> {
         let (id, object) = (self.object_id(number)?, self.object(number)?);
         let Kind::File(open) = &object.kind else {
             return fail(Errno::ENODEV);
         };
-        let is_own = open.own.is_some();
         match self.process().mapped {
-            Some((mapped, descriptor)) if mapped == id => return Ok((descriptor, is_own)),
+            Some((mapped, descriptor)) if mapped == id => return Ok(descriptor),
             Some((_, descriptor)) => drop(self.tracee().inject(libc::SYS_close, &[descriptor])?),
             None => {}
         }
-        let access = if is_own {
+        let access = if open.own.is_some() {
             object.flags & libc::O_ACCMODE
         } else {
             libc::O_RDONLY
         };
-        let descriptor = self.tracee().share(&open.file, access | libc::O_CLOEXEC)?;
+        let descriptor = self.tracee().share(&*open.file, access | libc::O_CLOEXEC)?;
         self.process_mut().mapped = Some((id, descriptor));
-        Ok((descriptor, is_own))
+        Ok(descriptor)
     }
 }

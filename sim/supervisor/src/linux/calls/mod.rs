@@ -106,10 +106,8 @@ impl Machine {
         if row.marks.contains(&Mark::Prepares) {
             self.refusals.on_preparation(caller);
         }
-        // Files need the space. The other subjects free it too, and those of the frequent calls are spared the search.
-        if let Subject::Files | Subject::Memory | Subject::Processes | Subject::Machine =
-            row.subject
-        {
+        if let Subject::Files | Subject::Status | Subject::Syncs | Subject::Memory = row.subject {
+            netsplit_raw::go_home();
             self.free_orphans();
         }
         let answer = match row.treatment {

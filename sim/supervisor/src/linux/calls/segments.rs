@@ -2,15 +2,16 @@
 
 use std::collections::BTreeMap;
 use std::fs::File;
-use std::rc::Rc;
+use std::os::unix::fs::MetadataExt;
+use std::sync::Arc;
 
 use nix::errno::Errno;
 use nix::libc;
-use nix::sys::memfd::{MFdFlags, memfd_create};
 
 use super::{Answer, DONE, Outcome, has, value};
 use crate::linux::Machine;
 use crate::linux::failure::{Result, fail};
+use crate::linux::mappings::{Backing, new_memory};
 use crate::linux::process::Id;
 
 /// Each costs the supervisor a descriptor.
@@ -30,7 +31,15 @@ struct Segment {
     creator: Id,
     /// It then lives until its last attachment ends.
     is_removed: bool,
-    memory: Rc<File>,
+    real_inode: u64,
+    memory: Arc<File>,
+}
+
+impl Segments {
+    /// The file of each, with its real inode number.
+    pub(crate) fn memories(&mut self) -> impl Iterator<Item = (&mut u64, &mut Arc<File>)> {
+        (self.all.values_mut()).map(|it| (&mut it.real_inode, &mut it.memory))
+    }
 }
 
 impl Machine {
@@ -77,25 +86,28 @@ impl Machine {
             }
             None => {}
         }
-        let memory = memfd_create("segment", MFdFlags::MFD_CLOEXEC).map_err(std::io::Error::from);
-        let memory = File::from(memory?);
-        memory.set_len(size)?;
+        let memory = new_memory(size)?;
         let segment = Segment {
             key,
             mode: flags & 0o777,
             size,
             creator: self.process().id,
             is_removed: false,
-            memory: Rc::new(memory),
+            real_inode: memory.metadata()?.ino(),
+            memory,
         };
-        self.has_shared_memory = true;
         self.segments.next_id += 1;
         self.segments.all.insert(self.segments.next_id, segment);
         value(self.segments.next_id)
     }
 
     pub(super) fn attach(&mut self, id: i32, address: u64, flags: u64) -> Answer {
-        let Segment { size, memory, .. } = self.segment(id)?.clone();
+        let Segment {
+            size,
+            real_inode,
+            memory,
+            ..
+        } = self.segment(id)?.clone();
         let protection = match has(flags, libc::SHM_RDONLY) {
             true => libc::PROT_READ,
             false => libc::PROT_READ | libc::PROT_WRITE,
@@ -106,11 +118,12 @@ impl Machine {
             _ => libc::MAP_SHARED | libc::MAP_FIXED_NOREPLACE,
         } as u64;
         let tracee = self.tracee();
-        let descriptor = tracee.share(&memory, libc::O_RDWR)?;
+        let descriptor = tracee.share(&*memory, libc::O_RDWR)?;
         let arguments = [address, size, protection, sharing, descriptor, 0];
         let mapped = tracee.inject(libc::SYS_mmap, &arguments);
         tracee.inject(libc::SYS_close, &[descriptor])?;
         let address = mapped.or(fail(Errno::EINVAL))?;
+        self.note_backing(Backing::Memory(real_inode), memory)?;
         self.process_mut().attachments.insert(address, id);
         Ok(Outcome::Return(address))
     }

@@ -212,6 +212,7 @@ impl Machine {
             Kind::Device(Device::Zero) => Some(vec![0; most]),
             Kind::Device(Device::Random) => Some(self.entropy.bytes(most)),
             Kind::File(open) => {
+                netsplit_raw::go_home();
                 let (mut bytes, offset) = (vec![0; most], manner.offset.unwrap_or(open.position));
                 if object.flags & libc::O_DIRECT != 0 {
                     self.overlay.evict(open, &(offset..offset + most as u64))?;
@@ -262,7 +263,7 @@ impl Machine {
             return Ok(());
         };
         let (length, appends) = (
-            open.file.metadata()?.len(),
+            open.length()?,
             (object.flags | manner.flags) & libc::O_APPEND != 0,
         );
         let offset = if writes && appends {
@@ -367,7 +368,7 @@ impl Machine {
             }
             Kind::File(open) => {
                 let offset = if flags & libc::O_APPEND != 0 {
-                    open.file.metadata()?.len()
+                    open.length()?
                 } else {
                     manner.offset.unwrap_or(open.position)
                 };
@@ -412,7 +413,9 @@ impl Machine {
         };
         match &mut self.object_mut(number)?.kind {
             Kind::File(open) => {
-                open.position = place(open.position, open.file.metadata()?.len())?;
+                let needs_size = !matches!(whence, libc::SEEK_SET | libc::SEEK_CUR);
+                let size = needs_size.then(|| open.length()).transpose()?;
+                open.position = place(open.position, size.unwrap_or(0))?;
                 value(open.position)
             }
             Kind::Text { position, .. } => {

@@ -4,10 +4,13 @@ use std::collections::BTreeMap;
 use std::fs::File;
 use std::io;
 use std::ops::Range;
-use std::os::unix::fs::FileExt;
+use std::os::unix::fs::{FileExt, MetadataExt};
+use std::path::Path;
+use std::sync::Arc;
 
 use nix::unistd::{Whence, lseek};
 
+use crate::linux::overlay::open_own;
 use crate::linux::random::Random;
 
 pub(super) const PAGE: u64 = 4096;
@@ -19,9 +22,9 @@ pub(super) const ZEROS: Page = [0; PAGE as usize];
 
 /// The bytes of a file, by the numbers of its pages. A missing page has zeros, as has all beyond the length.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Contents {
+pub(crate) struct Contents {
     pub(super) length: u64,
-    pub(super) pages: BTreeMap<u64, Box<Page>>,
+    pub(super) pages: BTreeMap<u64, Arc<Page>>,
 }
 
 /// What a sync writes: the file is cut to `least_length`, and then gets these pages and their length.
@@ -39,11 +42,14 @@ pub(super) fn pages_of(bytes: &Range<u64>) -> Range<u64> {
     bytes.start / PAGE..bytes.end.div_ceil(PAGE)
 }
 
-pub(super) fn read_page(file: &File, number: u64) -> io::Result<Box<Page>> {
-    let mut page = Box::new(ZEROS);
+/// The most pages that one call reads or writes.
+const RUN: u64 = 64;
+
+pub(super) fn read_page(file: &File, number: u64) -> io::Result<Arc<Page>> {
+    let mut page = ZEROS;
     // A regular file is read short only at its end, behind which the zeros stay.
-    let _length = file.read_at(&mut page[..], number * PAGE)?;
-    Ok(page)
+    let _length = file.read_at(&mut page, number * PAGE)?;
+    Ok(Arc::new(page))
 }
 
 impl Contents {
@@ -55,19 +61,53 @@ impl Contents {
             && let Ok(start) = lseek(file, end, Whence::SeekData)
         {
             end = lseek(file, start, Whence::SeekHole)?;
-            for number in start as u64 / PAGE..(end as u64).div_ceil(PAGE).min(wanted.end) {
-                pages.insert(number, read_page(file, number)?);
+            let last = (end as u64).div_ceil(PAGE).min(wanted.end);
+            for first in (start as u64 / PAGE..last).step_by(RUN as usize) {
+                let mut run = vec![ZEROS; RUN.min(last - first) as usize];
+                let _length = file.read_at(run.as_flattened_mut(), first * PAGE)?;
+                let used = (first..).zip(&run).filter(|it| *it.1 != ZEROS);
+                pages.extend(used.map(|(number, page)| (number, Arc::new(*page))));
             }
         }
-        pages.retain(|_, page| **page != ZEROS);
         Ok(Self { length, pages })
     }
 
-    pub(super) fn write_to(&self, file: &File) -> io::Result<()> {
-        for (number, page) in &self.pages {
-            file.write_all_at(&page[..], number * PAGE)?;
+    /// Reads a whole file.
+    pub(crate) fn of(file: &File) -> io::Result<Self> {
+        Self::read(file, WHOLE)
+    }
+
+    /// The same bytes, in the pages of `other` where those are equal.
+    #[must_use]
+    pub(crate) fn sharing(mut self, other: &Self) -> Self {
+        for (number, page) in &mut self.pages {
+            if let Some(same) = other.pages.get(number).filter(|it| *it == page) {
+                page.clone_from(same);
+            }
+        }
+        self
+    }
+
+    pub(crate) fn bytes(&self) -> u64 {
+        self.pages.len() as u64 * PAGE
+    }
+
+    /// Writes them to an empty file.
+    pub(crate) fn write_to(&self, file: &File) -> io::Result<()> {
+        let pages = Vec::from_iter(&self.pages);
+        let runs = pages.chunk_by(|one, next| one.0 + 1 == *next.0);
+        for run in runs.flat_map(|it| it.chunks(RUN as usize)) {
+            let bytes = Vec::from_iter(run.iter().map(|it| **it.1));
+            file.write_all_at(bytes.as_flattened(), run[0].0 * PAGE)?;
         }
         file.set_len(self.length)
+    }
+
+    /// Writes them to a new file, and returns that with its real inode number.
+    pub(crate) fn write_new(&self, real: &Path) -> io::Result<(u64, Arc<File>)> {
+        let file = open_own(real)?;
+        self.write_to(&file)?;
+        Ok((file.metadata()?.ino(), Arc::new(file)))
     }
 
     pub(super) fn page(&self, number: u64) -> &Page {
@@ -77,7 +117,7 @@ impl Contents {
     pub(super) fn resize(&mut self, length: u64) {
         self.pages.split_off(&length.div_ceil(PAGE));
         if let Some(last) = self.pages.get_mut(&(length / PAGE)) {
-            last[(length % PAGE) as usize..].fill(0);
+            Arc::make_mut(last)[(length % PAGE) as usize..].fill(0);
         }
         self.length = length;
     }
@@ -95,7 +135,7 @@ impl Contents {
             return Ok(None);
         };
         if let Some(page) = self.pages.get_mut(&(offset / PAGE)) {
-            let byte = &mut page[(offset % PAGE) as usize];
+            let byte = &mut Arc::make_mut(page)[(offset % PAGE) as usize];
             let (before, mut cached) = (*byte, [0]);
             *byte ^= 1 << random.below(8);
             // A byte that the guest has written since is in memory, where the damage does not reach.

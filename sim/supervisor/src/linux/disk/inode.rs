@@ -37,18 +37,19 @@ pub(super) struct Inode {
 }
 
 impl Inode {
-    /// A file whose present contents are on the disk.
-    pub(super) fn new(cache: File) -> io::Result<Self> {
-        let (durable, mut allocated) = (Contents::read(&cache, WHOLE)?, Extents::default());
+    /// A file that has these contents, also on the disk.
+    pub(super) fn new(cache: Arc<File>, mut durable: Contents) -> Self {
+        let mut allocated = Extents::default();
+        durable.pages.retain(|_, page| **page != ZEROS);
         durable
             .pages
             .keys()
             .for_each(|page| allocated.insert(*page..page + 1));
-        Ok(Self {
+        Self {
             settled_length: durable.length,
             durable,
             allocated,
-            cache: Arc::new(cache),
+            cache,
             dirty: BTreeSet::new(),
             lost: BTreeSet::new(),
             least_length: u64::MAX,
@@ -57,7 +58,7 @@ impl Inode {
             age: None,
             errors: 0,
             reported_errors: 0,
-        })
+        }
     }
 
     pub(super) fn mark_written(&mut self, bytes: Range<u64>) {
@@ -133,7 +134,7 @@ impl Inode {
                 changed
                     .pages
                     .entry(number)
-                    .or_insert_with(|| Box::new(ZEROS));
+                    .or_insert_with(|| Arc::new(ZEROS));
             } else {
                 changed
                     .pages
@@ -182,7 +183,13 @@ impl Inode {
     /// Lets a part of the cache reach the disk before the power is gone: any sectors that were written over, and a beginning of
     /// what was appended. Now and then that has its last page and its length, but lacks earlier pages, as ext4 can leave it.
     pub(super) fn tear(&mut self, random: &mut Random) -> io::Result<()> {
-        let (cached, durable) = (Contents::read(&self.cache, WHOLE)?, &mut self.durable);
+        // Only dirty pages can reach the disk.
+        let wanted = if self.is_mapped || !self.dirty.is_empty() {
+            WHOLE
+        } else {
+            0..0
+        };
+        let (cached, durable) = (Contents::read(&self.cache, wanted)?, &mut self.durable);
         if self.least_length < durable.length {
             if random.once_in(2) {
                 return Ok(());
@@ -214,7 +221,7 @@ impl Inode {
                     old.copy_from_slice(new);
                 }
             }
-            durable.pages.insert(number, Box::new(page));
+            durable.pages.insert(number, Arc::new(page));
         }
         durable.resize(length);
         Ok(())

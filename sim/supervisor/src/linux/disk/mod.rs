@@ -15,6 +15,7 @@ use std::fs::File;
 use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use nix::errno::Errno;
 
@@ -27,7 +28,7 @@ use super::overlay::{Content, Overlay};
 use super::random::Random;
 use crate::{DiskAccess, DiskFault, SyncId};
 
-pub(crate) use contents::{SECTOR, WHOLE};
+pub(crate) use contents::{Contents, SECTOR, WHOLE};
 pub(crate) use journal::{NameChange, Named};
 pub(crate) use write_back::WRITE_BACK_INTERVAL;
 
@@ -139,8 +140,15 @@ impl Disk {
     }
 
     pub(super) fn add_file(&mut self, inode: u64, cache: File) -> io::Result<()> {
-        self.inodes.insert(inode, Inode::new(cache)?);
+        let contents = Contents::of(&cache)?;
+        self.inodes
+            .insert(inode, Inode::new(cache.into(), contents));
         Ok(())
+    }
+
+    /// Each file by its inode number, with its real file and what the disk holds of it.
+    pub(super) fn files(&mut self) -> impl Iterator<Item = (u64, &mut Arc<File>, &Contents)> {
+        (self.inodes.iter_mut()).map(|(number, it)| (*number, &mut it.cache, &it.durable))
     }
 
     pub(super) fn mark_written(&mut self, inode: u64, bytes: Range<u64>) {
@@ -314,7 +322,7 @@ impl Overlay {
                 let cache = self.open_real(path)?;
                 inode.durable.write_to(&cache)?;
                 size = inode.durable.length;
-                let mut new = Inode::new(cache)?;
+                let mut new = Inode::new(cache.into(), inode.durable);
                 // Space that was reserved stays, though its pages have only zeros.
                 for pages in inode.allocated.remove(0..size.div_ceil(PAGE)) {
                     new.allocated.insert(pages);

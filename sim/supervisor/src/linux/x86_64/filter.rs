@@ -2,7 +2,7 @@
 
 use nix::libc;
 
-use super::{CALL_GADGET, SCRATCH};
+use super::{CALL_GADGET, SCRATCH, VISITOR};
 use crate::linux::calls::{ROWS, Treatment};
 use crate::linux::failure::Result;
 use crate::linux::tracee::{Tracee, bytes_of};
@@ -57,6 +57,16 @@ pub(crate) const fn is(index: u32, value: i32) -> Condition {
     bits(index, !0, value)
 }
 
+impl Condition {
+    /// The descriptor below 3 that it wants as the first argument, if it is of that kind.
+    pub(crate) const fn standard_descriptor(&self) -> Option<u32> {
+        match (self.offset, self.mask, self.value) {
+            (ARGUMENTS, u32::MAX, descriptor @ ..3) => Some(descriptor),
+            _ => None,
+        }
+    }
+}
+
 fn word(offset: u32, value: i64) -> Condition {
     Condition {
         offset,
@@ -92,6 +102,12 @@ impl Filter {
             word(INSTRUCTION_POINTER + 4, CALL_GADGET as i64 >> 32),
         ];
         filter.rule(&from_gadget, ALLOW);
+        // No call of a visitor passes: it is meant for the supervisor's own process.
+        let [first, end] = [VISITOR.start, VISITOR.end].map(|it| (it >> 32) as u32);
+        filter.emit(libc::BPF_LD | libc::BPF_ABS, 0, 0, INSTRUCTION_POINTER + 4);
+        filter.emit(libc::BPF_JMP | libc::BPF_JGE, 0, 2, first);
+        filter.emit(libc::BPF_JMP | libc::BPF_JGE, 1, 0, end);
+        filter.rule(&[], TRACE);
         let action = |treatment| match treatment {
             Treatment::Pass => ALLOW,
             Treatment::PassIfDirectStdin if direct_stdin => ALLOW,

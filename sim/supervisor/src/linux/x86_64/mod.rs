@@ -6,8 +6,10 @@ mod frame;
 mod instructions;
 mod rdrand;
 mod registers;
-
+mod sites;
 mod vdso;
+
+use std::ops::Range;
 
 use nix::libc;
 use nix::sys::ptrace::{self, AddressType};
@@ -18,12 +20,20 @@ use super::tracee::{Tracee, lost};
 pub(crate) use frame::{Frame, SignalInfo};
 pub(crate) use instructions::Instruction;
 pub(crate) use registers::{Call, Registers, Vectors};
+pub(crate) use sites::Sites;
 pub(crate) use vdso::{CLOCK_STEP_NS, SYS_CLOCK_POLLED, WALL_CLOCKS};
 
 pub(crate) const PAGE_SIZE: u64 = 4096;
 
-/// The first of the supervisor's pages. It lies below the stack and the libraries, and far above the heap.
-const VDSO: u64 = 0x7ff0_0000_0000;
+/// No guest gets these addresses, whether it is visited or not. They lie 1.6 GiB above its binary, and 16 GiB below its libraries.
+const RESERVED: Range<u64> = 0x5555_c000_0000..0x7ffc_0000_0000;
+/// Those of them at which Linux puts the supervisor's own code and data, but for one start in four hundred.
+pub(crate) const VISITOR: Range<u64> = 0x5556_0000_0000..RESERVED.end;
+/// The first of the supervisor's pages. Linux leaves this place free for the growth of a stack that it has randomised.
+const VDSO: u64 = RESERVED.end - (4 << 20);
+/// Where trampolines are: near a binary with fixed addresses, near any other, near the vDSO, and between the libraries and the stack.
+/// Linux chooses none of these places for a mapping.
+const TRAMPOLINES: [u64; 4] = [0x2_0000, RESERVED.start, VDSO - (1 << 20), 0x7fff_f900_0000];
 /// `syscall; int3`. The filter lets every call from here pass.
 const CALL_GADGET: u64 = VDSO + 0xf00;
 /// `xsave64 [rdi]; int3`
@@ -48,7 +58,33 @@ pub(crate) const SCRATCH_LIST_WORDS: usize = 980;
 pub(crate) const SCRATCH_LINE: u64 = SCRATCH_LIST + 8 * SCRATCH_LIST_WORDS as u64;
 const PAGES_SIZE: u64 = 4 * PAGE_SIZE;
 
+/// Whether a mapping that begins here is one that only some runs have, and of which a guest is not told.
+pub(crate) fn is_concealed(address: u64) -> bool {
+    RESERVED.contains(&address) && address != VDSO || TRAMPOLINES.contains(&address)
+}
+
+/// The flag with which the supervisor maps something of its own at this address.
+fn placing(address: u64) -> i32 {
+    match RESERVED.contains(&address) {
+        true => libc::MAP_FIXED,
+        false => libc::MAP_FIXED_NOREPLACE,
+    }
+}
+
 impl Tracee {
+    /// Keeps a new program from the [`RESERVED`] addresses. Returns false if a limit of its address space forbids that.
+    pub(crate) fn reserve_addresses(&self) -> Result<bool> {
+        let flags = libc::MAP_PRIVATE | libc::MAP_ANONYMOUS | libc::MAP_FIXED_NOREPLACE;
+        for part in [RESERVED.start..VDSO, VDSO + PAGES_SIZE..RESERVED.end] {
+            let arguments = [part.start, part.end - part.start, 0, flags as u64, u64::MAX];
+            match self.inject(libc::SYS_mmap, &arguments) {
+                Err(Failure::Errno(_)) => return Ok(false),
+                result => result?,
+            };
+        }
+        Ok(true)
+    }
+
     /// Adds the supervisor's pages to a process that lacks them, and returns the registers that it had.
     pub(crate) fn add_pages(&self) -> Result<Registers> {
         // `mov eax, SYS_mmap; syscall; int3`, for a moment in place of the process's own code.

@@ -103,7 +103,7 @@ impl Rdrand {
 /// it come too, with the rank 1.
 fn places_in(code: &[u8]) -> Vec<(u8, usize)> {
     let mut places = Vec::new();
-    for (place, _) in (code.windows(2).enumerate()).filter(|it| it.1 == [0x0f, OPCODE]) {
+    for place in memchr::memmem::find_iter(code, &[0x0f, OPCODE]) {
         let ends_here = |start: &usize| {
             Rdrand::decode(&code[*start..])
                 .is_some_and(|it| start + it.length as usize == place + 3)

@@ -1,5 +1,6 @@
 //! The registers of a thread, and the convention of system calls.
 
+use netsplit_raw::{Calls, Host, Ran, VECTOR_BYTES};
 use nix::libc::{user_fpregs_struct, user_regs_struct};
 use nix::sys::ptrace::{self, regset::NT_PRFPREG};
 
@@ -9,7 +10,7 @@ use crate::linux::tracee::{Tracee, lost};
 
 /// The parts of the state that `xsave` keeps for us: x87, SSE, AVX and the three of AVX-512.
 const EXTENDED_PARTS: u64 = 0b1110_0111;
-pub(super) const EXTENDED_SIZE: usize = 2688;
+pub(super) const EXTENDED_SIZE: usize = VECTOR_BYTES;
 
 /// A system call as the guest made it.
 #[derive(Clone, Copy, Debug)]
@@ -51,6 +52,12 @@ impl Registers {
             orig_rax: u64::MAX, r15: 0, r14: 0, r13: 0, r12: 0, r11: 0, rbp: 0, rbx: 0, rcx: 0,
             rsp: 0, fs_base: 0, gs_base: 0, ds: 0, es: 0, fs: 0, gs: 0,
         })
+    }
+
+    /// Runs their thread in a host.
+    #[inline]
+    pub(crate) fn run_in(&mut self, host: &Host, calls: &'static Calls) -> Ran {
+        host.run(&mut self.0, calls)
     }
 
     pub(crate) fn call(&self) -> Call {
@@ -111,6 +118,7 @@ impl Tracee {
 
     /// Sets the registers. If the process stopped at a system call, the kernel skips that call.
     pub(crate) fn set_registers(&self, registers: &Registers) -> Result<()> {
+        self.hosting().host().inspect(|it| it.forget_registers());
         ptrace::setregs(
             self.pid(),
             user_regs_struct {
@@ -122,9 +130,9 @@ impl Tracee {
     }
 
     pub(crate) fn sse_vectors(&self) -> Result<Vectors> {
-        Ok(Vectors::Sse(Box::new(
-            ptrace::getregset::<NT_PRFPREG>(self.pid()).map_err(lost)?,
-        )))
+        let kept = self.hosting().host().and_then(|it| it.sse_vectors());
+        let real = || ptrace::getregset::<NT_PRFPREG>(self.pid()).map_err(lost);
+        Ok(Vectors::Sse(Box::new(kept.map_or_else(real, Ok)?)))
     }
 
     /// `nix` has no safe request for the extended state, so the process saves it itself.
@@ -135,6 +143,14 @@ impl Tracee {
 
     pub(crate) fn set_vectors(&self, vectors: &Vectors) -> Result<()> {
         match vectors {
+            Vectors::Sse(state)
+                if self
+                    .hosting()
+                    .host()
+                    .is_some_and(|it| it.set_sse_vectors(state)) =>
+            {
+                Ok(())
+            }
             Vectors::Sse(state) => {
                 ptrace::setregset::<NT_PRFPREG>(self.pid(), **state).map_err(lost)
             }
@@ -146,6 +162,9 @@ impl Tracee {
     }
 
     pub(super) fn save_extended(&self, address: u64) -> Result<()> {
+        if let Some(kept) = self.hosting().host().and_then(|it| it.vectors()) {
+            return self.write(address, &kept);
+        }
         self.write(address, &[0; EXTENDED_SIZE])?;
         self.run_from(
             &Registers::at(SAVE_GADGET, EXTENDED_PARTS, &[address]),
@@ -155,6 +174,13 @@ impl Tracee {
     }
 
     pub(super) fn restore_extended(&self, address: u64) -> Result<()> {
+        if let Some(host) = self.hosting().host() {
+            let mut bytes = [0; EXTENDED_SIZE];
+            self.read_into(address, &mut bytes)?;
+            if host.set_vectors(&bytes) {
+                return Ok(());
+            }
+        }
         self.run_from(
             &Registers::at(RESTORE_GADGET, EXTENDED_PARTS, &[address]),
             None,

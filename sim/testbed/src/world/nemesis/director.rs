@@ -6,6 +6,7 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use netsplit::Time;
+use netsplit::hash::mix;
 
 use super::ScheduledFault;
 use super::starts::Start;
@@ -23,6 +24,8 @@ const FIRST_KEY: u32 = 1 << 31;
 pub enum Order {
     /// The system is set up. A fault phase that waits for it begins.
     SetUp,
+    /// The machines and the network go on with other draws, which depend on this seed.
+    Vary(u64),
     /// A fault begins now, or as soon as its targets match. Its `at`, `after` and `every` do not count.
     Strike(Box<FaultSpec>),
     /// The fault of the `Strike` with this index ends now.
@@ -65,6 +68,7 @@ impl Environment<'_> {
             match order {
                 Order::SetUp if self.set_up.is_some() => {}
                 Order::SetUp => self.end_setup(nodes),
+                Order::Vary(seed) => self.vary_machines(nodes, mix(seed)),
                 Order::Strike(spec) => self.strike_now(nodes, &spec),
                 Order::End(index) => self.end_now(nodes, self.setup.faults.len() + index),
                 Order::Recover if self.over || self.schedule.over => {}

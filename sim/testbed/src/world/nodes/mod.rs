@@ -247,6 +247,10 @@ impl<M: Mode> Processes for Nodes<'_, M> {
         self.events.external()
     }
 
+    fn vary_timers(&mut self, salt: u64) {
+        self.all.iter_mut().for_each(|it| it.timers.vary(salt));
+    }
+
     fn boot(&mut self, env: &mut Environment, slot: usize) {
         let node = &mut self.all[slot];
         // Only an injected bug needs a copy of the records.

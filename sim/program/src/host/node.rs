@@ -1,0 +1,248 @@
+//! The directory of a node and the guest in it, as calls that can be [recorded](super::recording).
+
+use std::cell::RefCell;
+use std::hash::Hash;
+use std::io;
+use std::net::{Ipv4Addr, SocketAddrV4};
+use std::rc::Rc;
+
+use netsplit::NodeId;
+use netsplit_supervisor::{
+    Arrival, Clock, CommandId, ConnectionId, Departure, Directory, DiskAccess, Ending, Guest,
+    Network, Pace, Program, Report, Segment, Start, SyncId,
+};
+
+use super::recording::{Real, Recorded, Recordings};
+
+/// Clones are the same node.
+#[derive(Clone)]
+pub(crate) struct Node(Rc<RefCell<Recorded>>);
+
+/// One start of a program.
+#[derive(Hash)]
+pub(super) struct Life {
+    pub(super) program: Program,
+    pub(super) node: NodeId,
+    pub(super) address: Ipv4Addr,
+    pub(super) seed: u64,
+    pub(super) number: u32,
+    pub(super) clock: Clock,
+    pub(super) is_plain: bool,
+}
+
+/// What a step depends on.
+#[derive(Hash)]
+pub(super) struct Turn {
+    pub(super) clock: Clock,
+    pub(super) pace: Pace,
+    /// The time of a call, and of 1024 bytes.
+    pub(super) costs_ns: (u64, u64),
+    /// The connections with bytes that have not reached their peer.
+    pub(super) undelivered: Vec<(ConnectionId, usize)>,
+}
+
+/// What a guest has done in a step.
+#[derive(Clone, Default, PartialEq)]
+pub(super) struct Stepped {
+    pub(super) deadline_ns: Option<u64>,
+    /// Until when its processor worked, before the step and after it.
+    pub(super) busy_until_ns: [u64; 2],
+    pub(super) stdout: Vec<u8>,
+    pub(super) stderr: Vec<u8>,
+    pub(super) departures: Vec<Departure>,
+    pub(super) accesses: Vec<DiskAccess>,
+    pub(super) ended_commands: Vec<(CommandId, Ending)>,
+    pub(super) ending: Option<Ending>,
+    pub(super) is_interrupted: bool,
+}
+
+/// What only a guest knows of its life.
+#[derive(Clone, Default, PartialEq)]
+pub(super) struct Remains {
+    pub(super) path_digest: u64,
+    pub(super) stops: u64,
+    pub(super) report: Report,
+    pub(super) has_ended: bool,
+}
+
+/// The text of an error, which tells of this machine.
+fn spoiling<T>(real: &mut Real, result: Result<T, impl ToString>) -> Result<T, String> {
+    real.is_spoilt |= result.is_err();
+    result.map_err(|it| it.to_string())
+}
+
+fn step(real: &mut Real, turn: &Turn) -> Option<Stepped> {
+    let guest = real.guest.as_mut()?;
+    let undelivered = |id| {
+        turn.undelivered
+            .iter()
+            .find(|it| it.0 == id)
+            .map_or(0, |it| it.1)
+    };
+    guest.set_pace(turn.pace);
+    guest.acknowledge(undelivered);
+    guest.set_costs(turn.costs_ns.0, turn.costs_ns.1);
+    let was_busy = guest.busy_until_ns();
+    let stepped = Stepped {
+        deadline_ns: guest.step(turn.clock).deadline_ns,
+        busy_until_ns: [was_busy, guest.busy_until_ns()],
+        stdout: guest.take_stdout(),
+        stderr: guest.take_stderr(),
+        departures: guest.take_departures(),
+        accesses: real.directory.take_accesses(),
+        ended_commands: guest.take_ended_commands(),
+        ending: guest.ended().cloned(),
+        is_interrupted: !guest.is_repeatable(),
+    };
+    real.is_spoilt |= stepped.is_interrupted || guest.ended().is_some_and(Ending::is_imposed);
+    let sent = stepped.departures.iter().map(|it| match it {
+        Departure::Segment(_, Segment::Data(bytes)) | Departure::Datagram(.., bytes) => bytes.len(),
+        _ => 0,
+    });
+    real.moved_bytes += (sent.sum::<usize>() + stepped.stdout.len() + stepped.stderr.len()) as u64;
+    Some(stepped)
+}
+
+impl Node {
+    /// One with an empty directory, on a disk or not.
+    pub(super) fn new(recordings: Option<Rc<Recordings>>, has_disk: bool) -> Node {
+        let node = Node(Rc::new(RefCell::new(Recorded::new(recordings))));
+        if has_disk {
+            node.call((), |real, ()| real.directory = Directory::with_disk());
+        }
+        node
+    }
+
+    pub(super) fn call<A: Hash + 'static, R: Clone + PartialEq + 'static>(
+        &self,
+        arguments: A,
+        work: fn(&mut Real, &A) -> R,
+    ) -> R {
+        self.0.borrow_mut().call(arguments, work)
+    }
+
+    /// Does something to its files that this machine may refuse.
+    pub(super) fn change_files<A: Hash + 'static, R: Clone + PartialEq + 'static>(
+        &self,
+        arguments: A,
+        work: fn(&Directory, &A) -> io::Result<R>,
+    ) -> Result<R, String> {
+        self.call((arguments, work), |real, (arguments, work)| {
+            let result = work(&real.directory, arguments);
+            // They are none of the guest's.
+            real.directory.take_accesses();
+            spoiling(real, result)
+        })
+    }
+
+    /// Whether it has behaved otherwise than in an earlier run, in the same situation.
+    pub(super) fn has_differed(&self) -> bool {
+        self.0.borrow().has_differed
+    }
+
+    pub(super) fn start(&self, life: Life) -> Result<(), String> {
+        self.call(life, |real, life| {
+            let start = Start::new(life.seed, life.node.to_string(), life.clock)
+                .life(life.number)
+                .directory(&real.directory)
+                .network(Network::new(life.address))
+                .plain(life.is_plain);
+            let guest = spoiling(real, Guest::start(&life.program, &start))?;
+            real.guest = Some(guest);
+            Ok(())
+        })
+    }
+
+    /// Runs the new guest until it waits for input, and goes on at this time with this seed.
+    pub(super) fn boot(&self, seed: u64, clock: Clock) {
+        self.call((), |real, ()| real.guest.as_mut().map(Guest::boot));
+        self.turn_off(seed);
+        self.call(clock, |real, clock| {
+            real.guest.as_mut().map(|it| it.align(*clock))
+        });
+    }
+
+    /// Ends what many runs have in common, and goes on with a seed of its own.
+    pub(crate) fn turn_off(&self, seed: u64) {
+        self.0.borrow().keep();
+        self.call(seed, |real, seed| {
+            real.guest.as_mut().map(|it| it.reseed(*seed))
+        });
+    }
+
+    pub(super) fn step(&self, turn: Turn) -> Stepped {
+        self.call(turn, step).unwrap_or_default()
+    }
+
+    pub(super) fn feed(&self, text: String) {
+        self.call(text, |real, text| {
+            real.moved_bytes += text.len() as u64;
+            real.guest.as_mut().map(|it| it.feed(text.as_bytes()))
+        });
+    }
+
+    pub(super) fn deliver(&self, arrival: Arrival, clock: Clock) {
+        self.call((arrival, clock), |real, (arrival, clock)| {
+            if let Arrival::Segment(_, Segment::Data(bytes)) | Arrival::Datagram(.., bytes) =
+                arrival
+            {
+                real.moved_bytes += bytes.len() as u64;
+            }
+            real.guest.as_mut().map(|it| it.deliver(arrival, *clock))
+        });
+    }
+
+    pub(super) fn admit(
+        &self,
+        from: SocketAddrV4,
+        port: u16,
+        clock: Clock,
+    ) -> Option<ConnectionId> {
+        self.call((from, port, clock), |real, &(from, port, clock)| {
+            real.guest.as_mut()?.admit(from, port, clock)
+        })
+    }
+
+    pub(super) fn listening_ports(&self) -> Vec<u16> {
+        self.call((), |real, ()| {
+            real.guest.iter().flat_map(Guest::listening_ports).collect()
+        })
+    }
+
+    pub(super) fn end_syncs(&self, last: SyncId, succeeded: bool) {
+        self.call((last, succeeded), |real, &(last, succeeded)| {
+            real.guest.as_mut().map(|it| it.end_syncs(last, succeeded))
+        });
+    }
+
+    pub(super) fn signal(&self, number: u8) {
+        self.call(number, |real, number| {
+            real.guest.as_mut().map(|it| it.signal(*number))
+        });
+    }
+
+    pub(super) fn run_command(&self, program: Program) -> Result<CommandId, String> {
+        self.call(program, |real, program| {
+            let result = real
+                .guest
+                .as_mut()
+                .ok_or("its server has ended")?
+                .run_command(program);
+            spoiling(real, result)
+        })
+    }
+
+    /// Kills its guest.
+    pub(super) fn retire(&self) -> Remains {
+        let remains = self.call((), |real, ()| {
+            let guest = real.guest.take()?;
+            Some(Remains {
+                path_digest: guest.path_digest(),
+                stops: guest.stops(),
+                report: guest.report(),
+                has_ended: guest.ended().is_some(),
+            })
+        });
+        remains.unwrap_or_default()
+    }
+}
