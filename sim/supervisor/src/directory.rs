@@ -130,6 +130,7 @@ impl Directory {
 
     /// Where the files really are. A guest never sees this path. The directory is made unless it exists.
     pub fn path(&self) -> io::Result<&Path> {
+        self.ledger().expect_names();
         if let Some(path) = self.existing() {
             return Ok(path);
         }

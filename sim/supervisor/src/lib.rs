@@ -40,14 +40,16 @@
 //!
 //! **A stop costs microseconds, so the usual calls make none.** The clock is read from a vDSO that the
 //! supervisor assembles. Stdout and stderr are files in memory. Interpreters are forked from a
-//! template that waits for its first input.
+//! template that waits for its first input. After [`speed_up`], the supervisor's own code answers calls inside the guest.
 //!
 //! **A watchdog** interrupts a guest after each 20 ms of processor time, to check its limits. That
 //! leaves no trace, unless a thread has to be taken off the processor: see [`Guest::is_repeatable`].
 //!
 //! | in `src/linux/` | holds |
 //! |---|---|
-//! | `executable`, `launch`, `templates` | checking a program, starting it, copying it |
+//! | `executable`, `launch`, `templates` | checking a program, and starting it |
+//! | `frozen`, `image` | copying a guest, and its directory |
+//! | `visits` | answering its calls without a stop |
 //! | `machine`, `process`, `objects`, `clocks` | the state of a guest |
 //! | `schedule`, `pace`, `tracee`, `stdio` | choosing a thread, and running it to its next stop |
 //! | `refusals`, `shortage`, `endless_loop` | whether a failure is the guest's, the supervisor's or the machine's |

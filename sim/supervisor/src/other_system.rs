@@ -27,6 +27,8 @@ pub(crate) struct Ledger {}
 impl Ledger {
     pub(crate) fn clear(&mut self) {}
 
+    pub(crate) fn expect_names(&mut self) {}
+
     pub(crate) fn add_disk(&mut self) {}
 
     pub(crate) fn follow_ext4(&mut self) {}

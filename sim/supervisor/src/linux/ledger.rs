@@ -42,6 +42,8 @@ pub(super) struct Folders {
     pub(super) resolved: BTreeSet<OsString>,
     /// In the node's directory.
     pub(super) made: BTreeSet<OsString>,
+    /// Names in the root, with whether the node's directory has them.
+    pub(super) tops: BTreeMap<OsString, bool>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -278,6 +280,11 @@ impl Ledger {
             disk: self.disk.as_ref().map(Disk::blank),
             ..Self::default()
         };
+    }
+
+    /// Forgets what its directory lacks, since that is about to change.
+    pub(crate) fn expect_names(&mut self) {
+        self.folders.tops.retain(|_, is_there| *is_there);
     }
 
     pub(crate) fn add_disk(&mut self) {

@@ -93,15 +93,9 @@ impl Machine {
         self.resolve(base, &self.tracee().read_path(address)?, follow)
     }
 
-    pub(super) fn resolve(&self, base: u64, path: &Path, follow: bool) -> Result<Found> {
-        let own_program = self
-            .process()
-            .own_program
-            .as_deref()
-            .filter(|_| path == Path::new(OWN_PROGRAM));
-        let path = own_program.unwrap_or(path);
-        let bytes = path.as_os_str().as_bytes();
-        let mut current = match bytes.first() {
+    /// The directory in which the search for a path begins.
+    fn beginning(&self, base: u64, path: &Path) -> Result<PathBuf> {
+        Ok(match path.as_os_str().as_bytes().first() {
             None => return fail(Errno::ENOENT),
             Some(b'/') => PathBuf::from("/"),
             _ if base as i32 == libc::AT_FDCWD => self.process().working_directory.clone(),
@@ -109,22 +103,18 @@ impl Machine {
                 Kind::Folder { path, .. } => path.clone(),
                 _ => return fail(Errno::ENOTDIR),
             },
-        };
+        })
+    }
+
+    pub(super) fn resolve(&self, base: u64, path: &Path, follow: bool) -> Result<Found> {
+        let own_program = self.process().own_program.as_deref();
+        let path = own_program
+            .filter(|_| path == Path::new(OWN_PROGRAM))
+            .unwrap_or(path);
+        let bytes = path.as_os_str().as_bytes();
         let wants_folder = bytes.ends_with(b"/") || bytes.ends_with(b"/.");
-        let (mut names, mut links) = (Vec::from_iter(names_reversed(path)), 0);
-        let mut parent = current.clone();
-        parent.extend(names.iter().skip(1).rev());
-        if self
-            .overlay
-            .0
-            .ledger()
-            .folders
-            .resolved
-            .contains(parent.as_os_str())
-        {
-            names.truncate(1);
-            current = parent;
-        }
+        let (mut current, mut links) = (self.beginning(base, path)?, 0);
+        let mut names = Vec::from_iter(names_reversed(path));
         while let Some(name) = names.pop() {
             if name == ".." {
                 current.pop();
@@ -134,6 +124,9 @@ impl Machine {
                 return fail(Errno::ENAMETOOLONG);
             }
             current.push(name);
+            if !names.is_empty() && self.overlay.is_resolved(&current) {
+                continue;
+            }
             let found = Found {
                 entry: self.entry(&current)?,
                 path: current,
@@ -148,7 +141,7 @@ impl Machine {
                 Some(_) if links == MOST_LINKS => return fail(Errno::ELOOP),
                 Some(target) => {
                     links += 1;
-                    current = if target.is_absolute() {
+                    current = if target.has_root() {
                         "/".into()
                     } else {
                         found.path
@@ -162,23 +155,13 @@ impl Machine {
                     return Ok(found);
                 }
                 None if found.entry.is_folder() => {
-                    if let (Entry::Real(_), 1) = (found.entry, names.len()) {
-                        self.overlay
-                            .0
-                            .ledger()
-                            .folders
-                            .resolved
-                            .insert(found.path.clone().into());
+                    if let Entry::Real(_) = found.entry {
+                        self.overlay.note_resolved(&found.path);
                     }
                     current = found.path;
                 }
-                None => {
-                    return fail(if is_free {
-                        Errno::ENOENT
-                    } else {
-                        Errno::ENOTDIR
-                    });
-                }
+                None if is_free => return fail(Errno::ENOENT),
+                None => return fail(Errno::ENOTDIR),
             }
         }
         Ok(Found {

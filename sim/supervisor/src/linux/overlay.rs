@@ -102,7 +102,16 @@ impl Overlay {
     }
 
     fn in_directory(&self, path: &Path) -> Option<Metadata> {
-        fs::symlink_metadata(below(self.0.existing()?, path)).ok()
+        let (root, top) = (self.0.existing()?, path.iter().nth(1).unwrap_or_default());
+        let tops = &mut self.0.ledger().folders.tops;
+        let has_top = tops.get(top).copied().unwrap_or_else(|| {
+            *tops
+                .entry(top.into())
+                .or_insert(fs::symlink_metadata(root.join(top)).is_ok())
+        });
+        has_top
+            .then(|| fs::symlink_metadata(below(root, path)).ok())
+            .flatten()
     }
 
     /// A directory that both have counts as the machine's, so that it stays the same when the guest first writes into it.
@@ -330,6 +339,19 @@ impl Overlay {
         }
         ledger.used_bytes = ledger.used_bytes.saturating_sub(NAME_BYTES);
         Ok(())
+    }
+
+    /// Whether a path is known to be a directory, with no link on the way.
+    pub(crate) fn is_resolved(&self, folder: &Path) -> bool {
+        self.0
+            .ledger()
+            .folders
+            .resolved
+            .contains(folder.as_os_str())
+    }
+
+    pub(crate) fn note_resolved(&self, folder: &Path) {
+        self.0.ledger().folders.resolved.insert(folder.into());
     }
 
     fn forget_folders(&self) {

@@ -33,6 +33,11 @@ pub(crate) fn run(arguments: &[String]) -> Result {
     match arguments[..] {
         ["echo"] => drop(io::copy(&mut io::stdin(), &mut io::stdout())?),
         ["script"] => crate::script::run()?,
+        ["often", behaviour] => (0..12).try_for_each(|_| run(&[behaviour.to_owned()]))?,
+        ["maps"] => {
+            threads();
+            print!("{}", fs::read_to_string("/proc/self/maps")?);
+        }
         ["threads"] => threads(),
         ["handlers"] => handlers(),
         ["entropy"] => entropy()?,

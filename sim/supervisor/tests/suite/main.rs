@@ -21,6 +21,8 @@ mod services;
 #[cfg(supervised)]
 mod simulation;
 #[cfg(supervised)]
+mod snapshots;
+#[cfg(supervised)]
 mod sockets;
 #[cfg(supervised)]
 mod support;

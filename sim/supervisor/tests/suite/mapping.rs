@@ -19,6 +19,11 @@ pub(crate) enum Act {
     Print,
     /// As the first act, maps the pages for reading only.
     MapReadOnly,
+    /// Maps a private copy of them, or shared memory, in their place.
+    MapPrivate,
+    MapMemory,
+    /// Waits for two seconds.
+    Sleep,
     /// Makes them writable by `mprotect`, or read-only again.
     Protect(bool),
     /// Puts four bytes from `rdrand` at the start of the mapping.
@@ -54,6 +59,10 @@ pub(crate) fn program(acts: &[Act]) -> Vec<u8> {
     let protection = (libc::PROT_READ | libc::PROT_WRITE) as u32;
     let flags = (libc::MAP_SHARED | libc::MAP_FIXED) as u32;
     let map = |protection| call(libc::SYS_mmap, &[MAPPING, 8192, protection, flags, file]);
+    let map_as = |kind| {
+        let flags = (kind | libc::MAP_FIXED) as u32;
+        call(libc::SYS_mmap, &[MAPPING, 8192, protection, flags, file])
+    };
     let is_writable = !matches!(acts.first(), Some(Act::MapReadOnly));
     let mut code = [
         call(libc::SYS_close, &[0]),
@@ -75,6 +84,9 @@ pub(crate) fn program(acts: &[Act]) -> Vec<u8> {
             Act::Write(at) => call(libc::SYS_pwrite64, &[file, name, 1, at]),
             Act::Print => call(libc::SYS_write, &[1, MAPPING, 4]),
             Act::MapReadOnly => map(libc::PROT_READ as u32),
+            Act::MapPrivate => map_as(libc::MAP_PRIVATE),
+            Act::MapMemory => map_as(libc::MAP_SHARED | libc::MAP_ANONYMOUS),
+            Act::Sleep => call(libc::SYS_poll, &[0, 0, 2000]),
             Act::Protect(true) => call(libc::SYS_mprotect, &[MAPPING, 8192, protection]),
             Act::Protect(false) => {
                 call(libc::SYS_mprotect, &[MAPPING, 8192, libc::PROT_READ as u32])

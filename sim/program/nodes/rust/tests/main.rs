@@ -22,6 +22,9 @@ use netsplit_testbed::AnyMode;
 /// The variable that makes this program the command line, in its child processes too.
 const AS_COMMAND_LINE: &str = "NETSPLIT_TEST_AS_COMMAND_LINE";
 
+#[global_allocator]
+static HEAP: netsplit_program::Heap = netsplit_program::Heap;
+
 /// A test that fails by a panic.
 fn trial(name: impl Into<String>, test: impl FnOnce() + Send + 'static) -> Trial {
     Trial::test(name, || {
@@ -40,6 +43,7 @@ use trials;
 
 fn main() -> ExitCode {
     if env::var_os(AS_COMMAND_LINE).is_some() {
+        netsplit_program::speed_up();
         static SYSTEM: &dyn AnyMode =
             &netsplit_program::system_with_files(|| systems::built_in().into());
         let modes = [netsplit_program::MODE, SYSTEM];

@@ -70,6 +70,27 @@ fn faults_begin_after_the_measured_start_and_the_sweep_says_what_it_ran() {
     folder.expect("sweep store.toml --seeds 0..4", 0, &said);
 }
 
+fn seed_has_one_digest_from_a_copy_and_under_plain_ptrace() {
+    let folder = store(&[("recovery", "survives = 'power_loss'\nrecovery")]);
+    let lines = folder.expect("sweep store.toml --seeds 0..8 --jobs 1 --json -", 0, &[]);
+    for (seed, start) in [(5, "start_seed = 1"), (6, "start_seed = 2")] {
+        let scenario = folder.expect(
+            &format!("sweep store.toml --print-scenario {seed}"),
+            0,
+            &[start],
+        );
+        std::fs::write(folder.0.path().join("one.toml"), &scenario).expect("a file");
+        let digest = folder.expect("replay one.toml --digest", 0, &[]);
+        let line = lines
+            .lines()
+            .find(|it| it.contains(&format!("\"seed\":{seed},")));
+        assert!(
+            line.is_some_and(|it| it.contains(digest.trim())),
+            "{digest}{lines}"
+        );
+    }
+}
+
 fn server_that_knows_few_keys_gets_no_more() {
     let shapes = |folder: Folder| folder.expect("sweep store.toml --seeds 0..12", 0, &[]);
     assert!(shapes(store(&[])).contains("many keys"));
@@ -134,6 +155,7 @@ pub(crate) fn all() -> Vec<Trial> {
         check_that_never_matches_or_has_no_group_tests_nothing,
         term_has_one_leader_unasked,
         faults_begin_after_the_measured_start_and_the_sweep_says_what_it_ran,
+        seed_has_one_digest_from_a_copy_and_under_plain_ptrace,
         server_that_knows_few_keys_gets_no_more,
         command_without_a_step_is_placed_by_the_sweep,
         strikes_wait_for_a_rename_and_for_a_rare_sync,
