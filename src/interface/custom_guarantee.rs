@@ -231,6 +231,8 @@ pub struct Judgement {
     pub verdict: Verdict,
     /// Number of operations whose wrong result would have been a violation. With none, the guarantee counts as untested.
     pub judged: u64,
+    /// All acknowledged writes that a violation has lost. The report of real servers lists them.
+    pub lost: Vec<OpId>,
 }
 
 /// Whether a history keeps a guarantee.
@@ -254,7 +256,7 @@ impl Judgement {
     /// The guarantee holds for this number of judged operations.
     pub fn holds(judged: u64) -> Judgement {
         let verdict = Verdict::Holds;
-        Judgement { verdict, judged }
+        Judgement { verdict, judged, lost: Vec::new() }
     }
 
     /// The guarantee is violated, as these operations show.
@@ -267,12 +269,12 @@ impl Judgement {
             evidence: evidence.into(),
             operations: operations.into_iter().collect(),
         };
-        Judgement { verdict, judged }
+        Judgement { verdict, judged, lost: Vec::new() }
     }
 
     /// The checker cannot tell.
     pub fn unknown(judged: u64, why: impl Into<String>) -> Judgement {
         let verdict = Verdict::Unknown(why.into());
-        Judgement { verdict, judged }
+        Judgement { verdict, judged, lost: Vec::new() }
     }
 }

@@ -3,7 +3,7 @@
 use crate::bench_profile::ClusterSize;
 use crate::generator::Theme;
 use crate::mode::{Action, Conditions, Mode, NodeClass};
-use crate::{BenchProfile, Config, NodeId, RealBug, kv};
+use crate::{Host, Outbox, BenchProfile, Config, NodeId, RealBug, kv};
 
 /// The further declarations of a mode, for [`Mode::EXTRAS`]. A mode names those that it needs:
 ///
@@ -58,6 +58,8 @@ pub struct Extras<M: Mode> {
     /// Whether its processes host programs that a scenario describes. They then see their machine ([`crate::Outbox::host`]), and
     /// the scenario names their roles.
     pub hosts_programs: bool,
+    /// What `--state` shows in place of the records of a server, whose machine has this history.
+    pub disk_text: Option<fn(&Outbox<M>, NodeId, Host) -> String>,
     /// Whether its processes have sockets as on Linux. The streams of one that is killed then end in order as a rule, and TCP gives up
     /// a stream whose segments do not arrive.
     pub has_kernel: bool,
@@ -106,6 +108,7 @@ impl<M: Mode> Extras<M> {
         choose_request: None,
         follow_up: |_, _| None,
         hosts_programs: false,
+        disk_text: None,
         has_kernel: false,
         damage: None,
     };

@@ -1,7 +1,7 @@
 //! Results of checkers.
 
 use netsplit::custom_guarantee::Verdict;
-use netsplit::{Judgement, Time};
+use netsplit::{Judgement, OpId, Time};
 
 /// What a checker has found. Any anomaly is a violation; without one, the history is valid unless it is `unknown`.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -45,6 +45,8 @@ pub struct Anomaly {
     pub operations: Vec<usize>,
     /// The cycle among them, if it is one. Each edge begins where the one before it ends.
     pub cycle: Vec<Edge>,
+    /// Indices of the acknowledged writes that all its occurrences have lost.
+    pub lost: Vec<usize>,
 }
 
 /// A dependency between two operations: `from` must come before `to`.
@@ -80,6 +82,7 @@ impl Anomaly {
             text,
             operations,
             cycle: Vec::new(),
+            lost: Vec::new(),
         }
     }
 }
@@ -127,6 +130,18 @@ impl Findings {
                 self.anomalies.push(Anomaly::new(name, text, operations));
             }
         }
+    }
+
+    /// The same for an occurrence that has lost the write with this index.
+    pub fn report_loss(&mut self, name: &'static str, write: usize, example: impl FnOnce() -> (String, Vec<usize>)) {
+        self.report(name, example);
+        let anomaly = self.anomalies.iter_mut().find(|it| it.name == name);
+        anomaly.into_iter().for_each(|it| it.lost.push(write));
+    }
+
+    /// Indices of all lost writes.
+    pub fn lost(&self) -> impl Iterator<Item = usize> {
+        self.anomalies.iter().flat_map(|it| &it.lost).copied()
     }
 
     /// Whether the history is valid; `None` if that is unknown.
@@ -191,11 +206,10 @@ impl From<Judgement> for Findings {
                 evidence,
                 operations,
             } => {
-                findings.report("", || {
-                    (
-                        evidence,
-                        operations.iter().map(|op| op.0 as usize).collect(),
-                    )
+                let numbers = |all: &[OpId]| all.iter().map(|op| op.0 as usize).collect();
+                findings.anomalies.push(Anomaly {
+                    lost: numbers(&judgement.lost),
+                    ..Anomaly::new("", evidence, numbers(&operations))
                 });
             }
             Verdict::Unknown(why) => findings.unknown = Some(why),

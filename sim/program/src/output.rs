@@ -1,5 +1,6 @@
 //! The streams of a program: lines from stdout, and the log on stderr.
 
+use netsplit::NodeId;
 use netsplit_testbed::world::current_step;
 use tracing::{Level, debug, enabled, trace};
 
@@ -10,6 +11,8 @@ const KEPT_BYTES: usize = 8192;
 /// Lines of them that it shows.
 const SHOWN_LINES: usize = 20;
 const LINE_WIDTH: usize = 300;
+/// The most that a report has of one request or response.
+const TRACED_BYTES: usize = 4096;
 
 /// Output whose last line may be incomplete.
 #[derive(Clone, Default)]
@@ -71,7 +74,7 @@ impl Log {
             && let Some((at, node)) = current_step::get()
         {
             for line in each_line(&self.traced.complete(output)) {
-                debug!(target: "note", %at, %node, "{}: {}", self.name, printable(line, LINE_WIDTH));
+                debug!(target: "note", %at, %node, log = true, "{}: {}", self.name, printable(line, LINE_WIDTH));
             }
         }
     }
@@ -95,6 +98,18 @@ pub(crate) fn trace_exchange(text: std::fmt::Arguments<'_>) {
         && let Some((at, node)) = current_step::get()
     {
         trace!(target: "note", %at, %node, "{text}");
+    }
+}
+
+/// Tells a report the bytes that a client has sent or received.
+pub(crate) fn trace_bytes(is_sent: bool, peer: NodeId, bytes: &[u8]) {
+    if enabled!(target: "bytes", Level::TRACE)
+        && let Some((_, node)) = current_step::get().filter(|it| it.1.is_client())
+    {
+        let rest = if bytes.len() > TRACED_BYTES { "..." } else { "" };
+        let shown = bytes[..bytes.len().min(TRACED_BYTES)].escape_ascii();
+        let text = shown.to_string().replace("\\\"", "\"");
+        trace!(target: "bytes", %node, %peer, is_sent, "{text}{rest}");
     }
 }
 

@@ -39,6 +39,9 @@ pub(super) const CLOG: &str = "clog";
 /// Target without events. The messages of real servers show all their bytes if it is enabled.
 pub(super) const PAYLOAD: &str = "payload";
 
+/// Target of the bytes that the clients of real servers send and receive. Only a recording of steps wants them.
+pub(super) const BYTES: &str = "bytes";
+
 /// Target of the system calls of supervised programs. They cost time to decode, so only directives select them.
 const SYSCALL: &str = "syscall";
 
@@ -273,7 +276,7 @@ fn each<R>(
     // `enabled!` does not ask the filter of a single layer.
     let is_off = |target: &&str| !targets.would_enable(target, &Level::TRACE);
     let off = Vec::from_iter([PAYLOAD, SYSCALL].into_iter().filter(is_off));
-    let gate = filter_fn(move |it| !off.contains(&it.target()));
+    let gate = filter_fn(move |it| it.target() != BYTES && !off.contains(&it.target()));
     subscribe(layer.with_filter(targets).and_then(gate), work)
 }
 

@@ -10,7 +10,7 @@ use std::sync::{Arc, LazyLock, Mutex, MutexGuard, OnceLock, PoisonError};
 use tempfile::TempDir;
 
 use crate::system::{self, Ledger};
-use crate::{DiskAccess, DiskFault, Harm, SyncId};
+use crate::{DiskAccess, DiskFault, FileEvent, FileState, Harm, SyncId};
 
 /// How the names of these directories begin. Guests do not see such names.
 pub(crate) const PREFIX: &str = "netsplit-node-";
@@ -96,6 +96,21 @@ impl Directory {
     /// Takes what guests have asked of the disk.
     pub fn take_accesses(&self) -> Vec<DiskAccess> {
         self.ledger().take_accesses()
+    }
+
+    /// Lets its disk note all that happens to its files, also in a power loss. That changes no run.
+    pub fn keep_story(&self) {
+        self.ledger().keep_story();
+    }
+
+    /// Takes what it has noted, in order.
+    pub fn take_story(&self) -> Vec<FileEvent> {
+        self.ledger().take_story()
+    }
+
+    /// The files on its disk, and those that are not yet.
+    pub fn files(&self) -> io::Result<Vec<FileState>> {
+        self.ledger().file_states()
     }
 
     /// Begins or ends a fault that refuses writes.

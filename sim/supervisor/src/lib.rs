@@ -80,7 +80,7 @@ use linux as system;
 use other_system as system;
 
 pub use directory::{Directory, remove_directories_before_exit};
-pub use disk::{DiskAccess, DiskFault, Harm, SyncId};
+pub use disk::{DiskAccess, DiskFault, FileEvent, FileState, Harm, Loss, SyncId, Unsynced};
 pub use ending::Ending;
 pub use error::StartError;
 pub use guest::{CommandId, Guest, Pace, Step};

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use crate::{
-    Arrival, Clock, CommandId, ConnectionId, Departure, Directory, DiskAccess, DiskFault, Ending,
+    Arrival, Clock, CommandId, ConnectionId, Departure, Directory, DiskAccess, DiskFault, Ending, FileEvent, FileState,
     Harm, Identity, Pace, Report, Start, StartError, SyncId,
 };
 
@@ -35,6 +35,16 @@ impl Ledger {
 
     pub(crate) fn take_accesses(&mut self) -> Vec<DiskAccess> {
         Vec::new()
+    }
+
+    pub(crate) fn keep_story(&mut self) {}
+
+    pub(crate) fn take_story(&mut self) -> Vec<FileEvent> {
+        Vec::new()
+    }
+
+    pub(crate) fn file_states(&self) -> io::Result<Vec<FileState>> {
+        Ok(Vec::new())
     }
 
     pub(crate) fn set_fault(&mut self, _fault: Option<DiskFault>) {}

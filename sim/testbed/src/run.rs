@@ -2,6 +2,7 @@
 //!
 //! A [`Runnable`] starts a [`Simulation`], which can be stopped and continued, and finishes as a [`Run`].
 
+mod cause;
 mod confirm;
 mod drift;
 pub mod executed;
@@ -29,6 +30,7 @@ use netsplit_checkers::unchecked::Requirement;
 use netsplit_checkers::usage::GuaranteeUsage;
 use serde::{Deserialize, Serialize};
 
+pub use self::cause::{first_case, operations_in};
 pub use self::majority::MajorityOutage;
 pub use self::measure::Measured;
 pub use self::options::{Measures, RunOptions};
@@ -71,6 +73,8 @@ pub struct Run {
     pub violations: Vec<Violation>,
     /// Cause of the first violation, for guarantees that can fail in several ways.
     pub cause: String,
+    /// The acknowledged writes that are lost, as far as the checkers tell them.
+    pub lost: Vec<netsplit::OpId>,
     /// Reasons why the verdict is unknown.
     pub unknown: Vec<String>,
     /// Number of reasons in `unknown` that report a fault without a matching target. They come first.

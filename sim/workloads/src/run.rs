@@ -196,7 +196,9 @@ pub fn judgement(findings: &Findings, is_complete: bool) -> Judgement {
     match &findings.unknown {
         _ if findings.is_violated() => {
             let ids = operations.map(|it| OpId(*it as u32));
-            Judgement::violated(findings.judged, evidence(findings), ids)
+            let mut judgement = Judgement::violated(findings.judged, evidence(findings), ids);
+            judgement.lost = findings.lost().map(|it| OpId(it as u32)).collect();
+            judgement
         }
         // Other seeds may have the evidence that this one lacks, and a run that ends early has a reason of its own.
         Some(why) if is_complete && !findings.lacks_evidence => {

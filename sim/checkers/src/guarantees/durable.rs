@@ -103,9 +103,15 @@ pub(crate) fn check(calls: &[Call]) -> Findings {
         return Findings::default();
     };
     let writes = acknowledged(lost.len());
-    Findings::violated(format!(
-        "{writes} lost at the end: {write}, but the last read was {read}"
-    ))
+    let text = format!("{writes} lost at the end: {write}, but the last read was {read}");
+    losing(&lost, text)
+}
+
+fn losing(lost: &[(&Call, &Call)], text: String) -> Findings {
+    let mut findings = Findings::violated(text);
+    let writes = lost.iter().map(|(write, _)| write.op.0 as usize);
+    findings.anomalies[0].lost = writes.collect();
+    findings
 }
 
 /// Checks the first read of each key after each crash of the only server.
@@ -140,7 +146,7 @@ fn check_crashes(calls: &[Call], server: NodeId, crashes: &[Time]) -> Findings {
         };
         if let Some((write, read)) = lost.last().filter(|_| !reads.any(is_back)) {
             let writes = acknowledged(lost.len());
-            return Findings::violated(format!(
+            return losing(&lost, format!(
                 "{writes} lost in the crash of {server} at {crash}: {write}, but the next read was {read}"
             ));
         }

@@ -129,6 +129,11 @@ impl<'a> AnyHistory<'a> {
         (header.invoked.order <= self.length).then_some((header, exchange))
     }
 
+    /// Number of its invocations and ends.
+    pub fn length(self) -> u64 {
+        self.length
+    }
+
     /// All operations, in the order of their invocation.
     pub fn entries(self) -> impl Iterator<Item = (Header, Exchange<'a>)> + Clone {
         (0..).map_while(move |op| self.entry(OpId(op)))

@@ -3,7 +3,7 @@
 use std::ops::Deref;
 
 use netsplit::kv::KvCall;
-use netsplit::{Config, Mode, Span, Time, Violation};
+use netsplit::{Config, Mode, OpId, Span, Time, Violation};
 
 use super::judged::{FinishedRun, Judged, selected};
 use super::{assumptions, value_sizes, violation_time};
@@ -46,6 +46,8 @@ pub struct Circumstances<'a> {
 pub struct Ruling {
     /// The earliest violation.
     pub violation: Option<Violation>,
+    /// The acknowledged writes that are lost.
+    pub lost: Vec<OpId>,
     /// Why the checker cannot tell.
     pub unknown: Option<String>,
     /// What it has tested.
@@ -155,6 +157,7 @@ impl Declared {
         let (phase_end, counted) = (run.phase_end, findings.judged);
         Ruling {
             violation,
+            lost: findings.lost().map(|it| OpId(it as u32)).collect(),
             unknown: findings.unknown,
             judged: self.checker.judged(
                 histories,
@@ -165,6 +168,15 @@ impl Declared {
                 },
             ),
             is_used: counted > 0 || selected(&self.profile.operations, histories, 1) > 0,
+        }
+    }
+
+    /// Whether a run that goes on has kept the guarantee so far; `None` if the checker cannot tell. A bound in time is judged only at the end.
+    pub fn holds_so_far(&self, histories: &mut CheckerHistories<'_>, faults: &FaultLog) -> Option<bool> {
+        let is_timed = matches!(self.profile.operations, CheckedOperations::ResponseTimes(_));
+        match is_timed || self.profile.fault_free_time > Span::ZERO {
+            true => Some(true),
+            false => self.check(histories, faults).is_valid(),
         }
     }
 

@@ -92,7 +92,7 @@ pub fn check(
     }
     for (&value, element) in &elements {
         if convicts && element.lost() > 0 && is_due(element) {
-            findings.report("lost", || {
+            findings.report_loss("lost", element.enqueue, || {
                 let text = format!(
                     "expected {} to come out {}, since {} enqueued it, but it came out {}",
                     names.value(value),

@@ -10,7 +10,7 @@ use clap::Args;
 use miette::Report;
 use netsplit::{NodeId, Span, Time};
 use netsplit_testbed::modes;
-use netsplit_testbed::run::{Run, RunOptions, Runnable, Verdict};
+use netsplit_testbed::run::{Measures, Run, RunOptions, Runnable, Verdict};
 use netsplit_testbed::scenario::Source;
 use netsplit_testbed::world::probe::{Probe, States};
 use netsplit_testbed::world::runtime::Backend;
@@ -21,6 +21,7 @@ use super::exit_code::code;
 use super::{Testbed, print, threads, write};
 use crate::experiment::table;
 use netsplit_report::fresh_thread::on_fresh_thread;
+use netsplit_report::steps::witness;
 use netsplit_report::trace::{self, TraceFilter};
 use netsplit_report::{TimeRange, steps, timeline};
 use netsplit_search::figures::Figures;
@@ -215,7 +216,9 @@ impl Testbed<'_> {
                 scenario.run_with(seed, RunOptions::on(args.host.inline()).plain())
             }),
             (None, None, _) => {
-                let (run, measured) = scenario.run_and_measure_performance(seed, args.host);
+                let options = RunOptions::on(args.host).measuring(Measures::Performance);
+                let (mut run, _) = witness::run(scenario, seed, options, |_| true);
+                let measured = run.performance.take();
                 if let Some(node) = state {
                     explain::print_state(scenario, &run, node, explain.at)?;
                 }

@@ -9,7 +9,7 @@ use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use miette::Report;
 use netsplit_report::escapes::Kind;
-use netsplit_testbed::run::{Run, Runnable, Summary, Verdict};
+use netsplit_testbed::run::{Measures, Run, RunOptions, Runnable, Summary, Verdict};
 use netsplit_testbed::scenario::scenario_seeds;
 use netsplit_testbed::world::runtime::Backend;
 
@@ -19,6 +19,7 @@ use super::{Testbed, ci, determinism, interrupt, one_seed, print, progress, thre
 use crate::experiment::{Experiment, Row, table};
 use netsplit_report::ci::{Missing, Skipped};
 use netsplit_report::output::lock;
+use netsplit_report::steps::witness;
 use netsplit_report::{diagnostic, overview, tested, verdict};
 use netsplit_search::figures::Figures;
 use netsplit_search::settings::{Cell, Matrix};
@@ -240,12 +241,12 @@ impl Testbed<'_> {
                 live.show(|form| form.row(scenario, summary));
             }
             live.bar.finish_and_clear();
-            let (made, all) = (std::mem::take(&mut *made), (jobs.len(), live.bar.elapsed()));
+            let made = std::mem::take(&mut *made);
             self.explain(&made.rows.clone(), args.host, |failures| {
                 self.report_runs(
                     (matrix, cells),
                     Made { failures, ..made },
-                    all,
+                    (jobs.len(), live.bar.elapsed()),
                     skipped,
                     args,
                 )
@@ -372,27 +373,28 @@ fn make_runs<'a>(
     made: &Mutex<Made<'a>>,
 ) {
     let backend = args.host;
-    let run = |scenario: &dyn Runnable, seed| {
-        if !args.experiment.asks_for_figures() {
-            if scenarios.len() > FEW {
-                return (scenario.run(seed, backend), None);
-            }
-            // The meter can cost more than the run, and one seed shows whether replication keeps up.
-            if seed != args.seeds().unwrap_or_else(|| scenario.seeds()).start {
-                return (scenario.run_and_measure_service(seed, backend), None);
-            }
-        }
-        let (run, performance) = scenario.run_and_measure_performance(seed, backend);
-        let figures = Figures::of_run(&run, performance.as_ref());
-        (run, Some(figures))
+    let measures = |scenario: &dyn Runnable, seed| match () {
+        () if args.experiment.asks_for_figures() => Measures::Performance,
+        () if scenarios.len() > FEW => Measures::default(),
+        // The meter can cost more than the run, and one seed shows whether replication keeps up.
+        () if seed != args.seeds().unwrap_or_else(|| scenario.seeds()).start => Measures::Service,
+        () => Measures::Performance,
     };
-    let make = |job: usize| {
-        let (place, seed) = jobs[job];
-        (
-            place,
-            netsplit_search::timed(|| run(&*scenarios[place], seed)),
-        )
+    let explained = Mutex::new(BTreeSet::new());
+    let run = |(place, seed): netsplit_search::Job| {
+        let scenario = &*scenarios[place];
+        let (measures, is_failure) = (measures(scenario, seed), scenario.violated().is_empty() || args.seeds().is_some());
+        let is_explained = |_: &Run| {
+            let explained = &mut *lock(&explained);
+            is_failure && explained.len() < EXPLAINED && explained.insert(place)
+        };
+        let options = RunOptions::on(backend).measuring(measures);
+        let (mut run, _) = witness::run(scenario, seed, options, is_explained);
+        let performance = run.performance.take();
+        let figures = (measures == Measures::Performance).then(|| Figures::of_run(&run, performance.as_deref()));
+        (run, figures)
     };
+    let make = |job: usize| (jobs[job].0, netsplit_search::timed(|| run(jobs[job])));
     let take = |(place, result): (usize, _)| {
         let (scenario, mut made) = (&*scenarios[place], lock(made));
         live.bar.inc(1);

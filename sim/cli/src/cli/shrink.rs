@@ -37,10 +37,12 @@ pub(super) struct ShrinkArgs {
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
     /// Budget of the search in simulation events, with which the result is the same on every machine. An event of a slow mode
-    /// counts many times. Default: 60000000, about half a minute of one core, and up to ten times that if runs are long.
+    /// counts many times. Default: 60000000, and up to ten times that if runs are long. That is about half a minute of one core for
+    /// Rust code. For programs it is minutes: the first line of the output has the time of a run, and how many the budget pays for.
     #[arg(long)]
     events: Option<u64>,
-    /// Longest search, in seconds; the result then depends on the machine. It replaces the default of `--events`.
+    /// Longest search, in seconds; the result then depends on the machine. It replaces the default of `--events`. Runs that have
+    /// begun are finished, and two more confirm the result. With --out, the search for the twin can take as long again.
     #[arg(long)]
     seconds: Option<u64>,
     /// Number of threads. Default: all cores.
@@ -315,6 +317,14 @@ impl Testbed<'_> {
         };
         shrinker.events = limits.events_or(first.usual_budget());
         let before = size(&first);
+        if modes::read(self.modes, source)?.program().is_some() {
+            let (each, runs) = (watch.elapsed().as_secs_f32(), shrinker.events / first.run.cost.max(1));
+            let bound = limits.time.map_or_else(
+                || format!("the budget pays for {runs} such runs, or more shorter ones"),
+                |time| format!("no further one begins after {} s", time.as_secs()),
+            );
+            watch.suspend(|| eprintln!("a run takes {each:.1} s; {bound}"));
+        }
         note(&first);
         let (smallest, is_spent) = shrinker.smallest(&first, &mut |failure| {
             note(failure);

@@ -12,6 +12,7 @@ use netsplit_supervisor::{Arrival, ConnectionId, Departure, Segment};
 use netsplit_testbed::random::Stream;
 
 use super::message::{Message, Payload};
+use crate::output::trace_bytes;
 use crate::system::mode::System;
 use crate::system::shared::{Dial, Run};
 
@@ -31,6 +32,7 @@ pub(crate) enum Owner {
 
 struct Link {
     owner: (Owner, ConnectionId),
+    peer: NodeId,
     /// `None` until the stream is open.
     credit: Option<u32>,
     waiting: VecDeque<Segment>,
@@ -53,12 +55,13 @@ impl Links {
         }
     }
 
-    fn add(&mut self, stream: StreamId, owner: (Owner, ConnectionId), credit: Option<u32>) {
+    fn add(&mut self, (stream, peer): (StreamId, NodeId), owner: (Owner, ConnectionId), credit: Option<u32>) {
         let waiting = VecDeque::new();
         self.links.insert(
             stream,
             Link {
                 owner,
+                peer,
                 credit,
                 waiting,
             },
@@ -101,7 +104,7 @@ impl Links {
                                 is_refused: false,
                             },
                         );
-                        self.add(stream, (owner, id), None);
+                        self.add((stream, node), (owner, id), None);
                     }
                 }
                 Departure::Segment(id, segment) => {
@@ -128,7 +131,10 @@ impl Links {
 
     fn queue(&mut self, owner: (Owner, ConnectionId), segment: Segment) -> Option<StreamId> {
         let stream = *self.streams.get(&owner)?;
-        let waiting = &mut self.links.get_mut(&stream)?.waiting;
+        let Link { waiting, peer, .. } = self.links.get_mut(&stream)?;
+        if let Segment::Data(bytes) = &segment {
+            trace_bytes(true, *peer, bytes);
+        }
         match (waiting.back_mut(), segment) {
             (Some(Segment::Data(earlier)), Segment::Data(bytes)) => earlier.extend(bytes),
             // The peer may wait for it before it reads what is queued here.
@@ -239,7 +245,7 @@ impl Links {
                 let admitted = is_here.then(|| admit(from, to.port())).flatten();
                 run.dials.get_mut(&stream)?.is_refused = admitted.is_none();
                 match admitted {
-                    Some(id) => self.add(stream, (Owner::Main, id), Some(credit)),
+                    Some(id) => self.add((stream, stream.opener), (Owner::Main, id), Some(credit)),
                     None => out.close(stream),
                 }
                 None
@@ -260,7 +266,10 @@ impl Links {
                 None
             }
             Input::Arrived(stream, message) => {
-                let owner @ (_, id) = self.links.get(&stream)?.owner;
+                let Link { owner: owner @ (_, id), peer, .. } = *self.links.get(&stream)?;
+                if let Message::Data(payload) = &message {
+                    trace_bytes(false, peer, &payload.bytes);
+                }
                 let is_current = self.streams.get(&owner) == Some(&stream);
                 is_current.then_some((owner.0, Arrival::Segment(id, segment(message)?)))
             }

@@ -10,19 +10,20 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::sync::Arc;
 
-use netsplit::{DiskError, FileEvent, FlushId, Host, Outbox, Size};
+use netsplit::{DiskError, FileEvent, FlushId, Host, NodeId, Outbox, Size};
 use netsplit_supervisor::{DiskAccess, DiskFault, Harm, SyncId};
 use netsplit_testbed::random::Stream;
 use rustc_hash::FxBuildHasher;
 use wildmatch::WildMatch;
 
+use super::disk_story::{self, shown};
 use super::node::Node;
 use super::programs::DIRECTORY;
 use super::recording::Recordings;
 use crate::output::trace_disk;
 use crate::system::installation::Installation;
 use crate::system::mode::System;
-use crate::text::printable;
+use crate::system::shared::Shared;
 
 /// What a step has written to one file.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -55,13 +56,14 @@ impl Size for Written {
     }
 }
 
-/// A path as the trace has it: within the node's directory, where it is.
-fn shown(path: &Path) -> String {
-    let below = path
-        .strip_prefix(DIRECTORY)
-        .ok()
-        .filter(|it| !it.as_os_str().is_empty());
-    printable(below.unwrap_or(path).as_os_str().as_encoded_bytes(), 200)
+/// The files of a server, for `--state`.
+pub(crate) fn describe(out: &Outbox<System>, server: NodeId, host: Host) -> String {
+    let shared: Option<Shared> = out.shared();
+    let described = shared.and_then(|it| {
+        let storages = &mut it.try_borrow_mut().ok()?.storages;
+        Some(storages.get_mut(&server)?.describe(host))
+    });
+    described.unwrap_or_else(|| "it has no disk".to_owned())
 }
 
 impl fmt::Display for Written {
@@ -80,6 +82,8 @@ pub(crate) struct Storage {
     seen: Host,
     /// The flushes that are not on the disk, each with the last sync that it covers.
     flushes: VecDeque<(FlushId, SyncId)>,
+    /// If a trace wants the story of its files: the file of each flush that has not ended.
+    syncing: Option<VecDeque<(FlushId, String)>>,
     /// The files of its installation, as they were written.
     files: Vec<(PathBuf, String)>,
     /// Whether the commands of `init` have run.
@@ -92,8 +96,14 @@ pub(crate) struct Storage {
 
 impl Storage {
     pub(super) fn new(recordings: Option<Rc<Recordings>>) -> Storage {
+        let node = Node::new(recordings, true);
+        let syncing = disk_story::is_wanted().then(|| {
+            node.call((), |real, ()| real.directory.keep_story());
+            VecDeque::new()
+        });
         Storage {
-            node: Node::new(recordings, true),
+            node,
+            syncing,
             fault: None,
             seen: Host::default(),
             flushes: VecDeque::new(),
@@ -109,6 +119,7 @@ impl Storage {
         let seen = std::mem::replace(&mut self.seen, host);
         self.persist(host);
         self.set_fault(None);
+        self.syncing.iter_mut().for_each(VecDeque::clear);
         if host.wipes > seen.wipes {
             (self.is_damaged, self.damaged_exits, self.is_installed) = (true, 0, false);
         }
@@ -122,7 +133,35 @@ impl Storage {
             self.flushes.clear();
             (self.node).change_files(draws.next_draw().bits(), |it, seed| it.lose_power(*seed))?;
         }
+        self.tell();
         Ok(())
+    }
+
+    /// Traces what has happened to its files since the last time.
+    fn tell(&self) {
+        if self.syncing.is_some() {
+            let story = self.node.call((), |real, ()| real.directory.take_story());
+            story.iter().for_each(disk_story::trace);
+        }
+    }
+
+    /// Traces the end of the syncs up to this flush.
+    fn tell_end(&mut self, flush: FlushId, result: &str) {
+        if let Some(syncing) = &mut self.syncing {
+            let ended = std::iter::from_fn(|| syncing.pop_front_if(|it| it.0 <= flush));
+            disk_story::trace_end(&Vec::from_iter(ended.map(|it| it.1)), result);
+        }
+    }
+
+    fn describe(&mut self, host: Host) -> String {
+        if host.wipes > self.seen.wipes {
+            return "its disk is wiped".to_owned();
+        }
+        self.persist(host);
+        match self.node.change_files((), |directory, ()| directory.files()) {
+            Ok(files) => disk_story::table(files, host.power_losses == self.seen.power_losses),
+            Err(why) => format!("its files cannot be read: {why}"),
+        }
     }
 
     /// Writes the files of an installation. One whose text is the same as before keeps what the server has made of it.
@@ -197,7 +236,9 @@ impl Storage {
     /// Takes the report of a flush, and returns the last sync that it ends.
     pub(super) fn on_flushed(&mut self, flush: FlushId, host: Host) -> Option<SyncId> {
         let sync = self.covered(flush)?;
-        self.is_damaged |= host.durable < flush;
+        let is_lie = host.durable < flush;
+        self.is_damaged |= is_lie;
+        self.tell_end(flush, if is_lie { "ends, but the disk has not written it" } else { "ends" });
         self.persist(host);
         Some(sync)
     }
@@ -210,6 +251,7 @@ impl Storage {
                 real.directory.persist_partly(sync, seed);
             });
         self.flushes.retain(|it| it.0 > flush);
+        self.tell_end(flush, "fails");
         self.is_damaged = true;
         Some(sync)
     }
@@ -235,22 +277,23 @@ impl Storage {
         accesses: Vec<DiskAccess>,
         out: &mut Outbox<System>,
     ) -> Option<Written> {
+        self.tell();
         let mut refused = None;
         for access in accesses {
             match access {
                 DiskAccess::Write(path, bytes) => out.write(Written::new(&path, bytes, false)),
                 DiskAccess::RefusedWrite(path) => refused = Some(Written::new(&path, 0, true)),
                 DiskAccess::Sync(path, sync) => {
-                    trace_disk(format_args!("syncs {}", shown(&path)));
-                    out.file_events()
-                        .push(FileEvent::Sync(FxBuildHasher.hash_one(shown(&path))));
-                    self.flushes.push_back((out.flush(), sync));
+                    let file = shown(&path);
+                    out.file_events().push(FileEvent::Sync(FxBuildHasher.hash_one(&file)));
+                    let flush = out.flush();
+                    self.flushes.push_back((flush, sync));
+                    if let Some(syncing) = &mut self.syncing {
+                        syncing.push_back((flush, file));
+                    }
                 }
                 DiskAccess::Rename(_) => out.file_events().push(FileEvent::Rename),
-                DiskAccess::WriteBack(sync) => {
-                    trace_disk(format_args!("the kernel writes back"));
-                    self.flushes.push_back((out.flush(), sync));
-                }
+                DiskAccess::WriteBack(sync) => self.flushes.push_back((out.flush(), sync)),
                 _ => {}
             }
         }

@@ -115,11 +115,7 @@ impl ProgramScenario {
         let options = RunOptions::default().measuring(Measures::Service);
         let mut run = self.scenario.run_in(&session, seed, options);
         let program = self.scenario.program.clone().unwrap_or_default();
-        run.confirm(|| {
-            self.runnable()
-                .start(seed, RunOptions::default().plain())
-                .finish()
-        });
+        run.confirm(|| self.runnable().run_plainly(seed));
         let mut session = session.borrow_mut();
         let mut recording = session.recording.take().unwrap_or_default();
         let log = |node| {

@@ -16,7 +16,7 @@ use crate::host::client::Client;
 use crate::host::links::Owner;
 use crate::host::message::Message;
 use crate::host::server::Server;
-use crate::host::storage::Written;
+use crate::host::storage::{self, Written};
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct System;
@@ -94,6 +94,7 @@ impl Mode for System {
     const EXTRAS: Extras<Self> = Extras {
         compares_flushes: true,
         hosts_programs: true,
+        disk_text: Some(storage::describe),
         has_kernel: true,
         follow_up: Request::follow_up,
         validate,

@@ -131,6 +131,7 @@ impl SystemScenario {
         let system = Description::new(source, options, names, (&scenario, used), drivers)?;
         (file.step.iter()).try_for_each(|it| system.check_step(source, &it.get_ref().action))?;
         scenario.start_seed = system.options.start_seed;
+        scenario.ends_at_violation = !system.is_driven;
         scenario.waits_for_setup = system.options.times_from == TimesFrom::Setup;
         if scenario.waits_for_setup && system.is_driven {
             let help = "leave it out: the clients of a Rust test wait for the servers themselves";

@@ -24,6 +24,7 @@ use super::description::{Description, Nodes};
 use super::evidence::Evidence;
 use super::options::TimesFrom;
 use super::workload;
+use crate::host::disk_story;
 use crate::host::message::Payload;
 use crate::host::recording::Recordings;
 use crate::host::storage::Storage;
@@ -140,8 +141,9 @@ impl Run {
             last.is_some_and(|it| !it.starts_after.is_empty())
         };
         let starting = servers.filter(|it| !needs_step(it)).collect();
-        // A recording has no calls to show.
-        let may_copy = !options.is_plain && !enabled!(target: "syscall", Level::TRACE);
+        // A recording has no calls to show, and no story of its disk.
+        let is_shown = enabled!(target: "syscall", Level::TRACE) || disk_story::is_wanted();
+        let may_copy = !options.is_plain && !is_shown;
         Run {
             seed: setup.start_seed.unwrap_or(seed),
             own_seed: setup.start_seed.map(|_| seed),

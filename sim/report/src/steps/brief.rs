@@ -1,13 +1,16 @@
 //! A violation in a few lines: its operations as bars, and the last steps of the accused server.
 
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
+use std::sync::Mutex;
 
-use netsplit::Violation;
 use netsplit_testbed::run::{Run, Runnable};
 use netsplit_testbed::world::runtime::Backend;
 
+use super::accusation::Accusation;
 use super::evidence::{Accused, first_case};
-use super::{Steps, cut, record, with_sources};
+use super::{Steps, account, cut, record, with_sources};
+use crate::output::lock;
 
 /// Steps of the accused server that are shown.
 const LAST_STEPS: usize = 4;
@@ -18,8 +21,14 @@ const MOST_OPERATIONS: usize = 6;
 /// Longest run that is repeated for this, in events. Its steps are held in memory.
 const MOST_EVENTS: u64 = 500_000;
 
+/// The briefs that a [`witness`](super::witness) has made, by the text of the scenario and the seed.
+static KEPT: Mutex<BTreeMap<(String, u64), Brief>> = Mutex::new(BTreeMap::new());
+
 /// The evidence of the first violation of a run.
+#[derive(Clone)]
 pub struct Brief {
+    /// Its text as the run has it.
+    told: String,
     /// Its text, in which the drawn operations are only named by their numbers.
     evidence: String,
     /// The lines below it.
@@ -29,24 +38,32 @@ pub struct Brief {
 impl Brief {
     /// Repeats a failing run. There is no brief of one that passes, is too long, or does not repeat.
     pub fn of_run(scenario: &dyn Runnable, run: &Run) -> Option<Brief> {
-        let violation = run
-            .violations
-            .first()
-            .filter(|_| run.events <= MOST_EVENTS)?;
-        let probe = with_sources(scenario);
-        let (again, steps) = record(scenario, run.seed, probe);
-        (again.digest == run.digest).then(|| Brief::of(violation, &steps))
+        let is_wanted = !run.violations.is_empty() && run.events <= MOST_EVENTS;
+        let recorded = || {
+            let (again, steps) = record(scenario, run.seed, with_sources(scenario));
+            Brief::of(run, &steps).filter(|_| again.digest == run.digest)
+        };
+        Brief::kept(scenario, run.seed).or_else(|| is_wanted.then(recorded)?)
     }
 
     /// The list item for the first violation of a seed, if the run repeats and shows the violation that is `told`.
     pub fn of_seed(scenario: &dyn Runnable, seed: u64, told: &str) -> Option<String> {
-        let run = scenario.run(seed, Backend::Default);
-        let violation = run.violations.first()?;
-        let head = told.strip_suffix(&violation.evidence)?;
-        Some(Brief::of_run(scenario, &run)?.item(head))
+        let repeated = || Brief::of_run(scenario, &scenario.run(seed, Backend::Default));
+        let brief = Brief::kept(scenario, seed).or_else(repeated)?;
+        Some(brief.item(told.strip_suffix(&brief.told)?))
     }
 
-    fn of(violation: &Violation, steps: &Steps) -> Brief {
+    pub(super) fn keep(scenario: &dyn Runnable, run: &Run, steps: &Steps) {
+        let key = (scenario.source().text.clone(), run.seed);
+        lock(&KEPT).extend(Brief::of(run, steps).map(|it| (key, it)));
+    }
+
+    fn kept(scenario: &dyn Runnable, seed: u64) -> Option<Brief> {
+        lock(&KEPT).get(&(scenario.source().text.clone(), seed)).cloned()
+    }
+
+    fn of(run: &Run, steps: &Steps) -> Option<Brief> {
+        let violation = run.violations.first()?;
         let accused = Accused::of(violation, steps);
         let drawn = &accused.operations[..accused.operations.len().min(MOST_OPERATIONS)];
         let first = first_case(&violation.evidence);
@@ -65,7 +82,9 @@ impl Brief {
             ));
         }
         let mut details = bars(&mut rows, steps);
-        if let Some(last) = accused.last_steps.first() {
+        if steps.is_of_programs {
+ details += &account::text(&Accusation::of(run, steps), steps);
+} else if let Some(last) = accused.last_steps.first() {
             let before = std::iter::successors(Some(*last), |it| steps.all[*it].previous);
             let before = before
                 .map(|it| &steps.all[it])
@@ -74,10 +93,11 @@ impl Brief {
             let _ = writeln!(details, "    the last steps of {}:", steps.all[*last].node);
             details.extend(lines.iter().rev().map(|it| format!("    {it}\n")));
         }
-        Brief {
+        Some(Brief {
+            told: violation.evidence.clone(),
             evidence: sentence + &violation.evidence[first.len()..],
             details,
-        }
+        })
     }
 
     /// A list item that begins with `head`. Further cases of the violation follow the first one's details.

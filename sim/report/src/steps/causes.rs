@@ -9,6 +9,7 @@ use std::fmt::Write as _;
 use netsplit::{SortedMap, SortedSet, Violation};
 use netsplit_testbed::world::RECOVERS;
 
+use super::accusation::Accusation;
 use super::evidence::{Accused, first_case, words};
 use super::{LineKind, Step, Steps};
 use crate::counted;
@@ -19,9 +20,14 @@ pub const SHOWN: usize = 39;
 /// Longest chain of causes that is followed from the last step of a server.
 const CHAIN: usize = 8;
 
+/// The most losses of files that are shown.
+const LOSSES: usize = 4;
+
 /// Reason to show a step, the strongest first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Reason {
+    /// It tells what a power loss has taken, or has written that.
+    Lost,
     /// It lies between the request and the response of an accused operation, or leads to the last step of an accused server.
     OnPath,
     /// A fault, a restart or a change of role.
@@ -36,7 +42,7 @@ enum Reason {
     Noted,
     /// It is the first of its form.
     Novel,
-    /// It repeats a step that has one of the first four reasons.
+    /// It repeats a step that has one of the first five reasons.
     Repeated,
     Routine,
 }
@@ -45,6 +51,7 @@ impl Reason {
     /// Lines that it gets before any other reason gets more than its own.
     fn share(self) -> usize {
         match self {
+            Reason::Lost => 2 * LOSSES,
             Reason::OnPath => 13,
             Reason::Upheaval => 9,
             Reason::Origin | Reason::Named => 6,
@@ -69,7 +76,7 @@ pub struct Causes {
 fn reasons(
     violation: &Violation,
     steps: &Steps,
-    (path, past): (&[usize], &[usize]),
+    [losses, path, past]: [&[usize]; 3],
     first: usize,
 ) -> Vec<(Reason, usize)> {
     let is_item = |word: &&str| word.starts_with(['k', 'v']) && word[1..].parse::<u64>().is_ok();
@@ -83,28 +90,31 @@ fn reasons(
     for &index in past {
         let step = &steps.all[index];
         let is_origin = !unseen.is_empty() && unseen.remove(&outline(step));
-        if index < first {
+        if index < first && !losses.contains(&index) {
             reasons.extend(is_origin.then_some((Reason::Origin, index)));
             continue;
         }
         let names =
             || (step.lines.iter().flat_map(|it| words(&it.text))).filter(|it| named.contains(it));
+        let has_event = step.has(LineKind::Note) || step.has(LineKind::Log);
         let reason = match () {
+            () if losses.contains(&index) => Reason::Lost,
             () if path.binary_search(&index).is_ok() => Reason::OnPath,
             () if step.has(LineKind::Upheaval) && (step.number > 0 || step.node.is_empty()) => {
                 Reason::Upheaval
             }
+            () if steps.is_of_programs && step.is_idle() => Reason::Routine,
             () if is_origin => Reason::Origin,
             () if names().next().is_some() => Reason::Named,
-            () if step.has(LineKind::Note) && path.first().is_some_and(|it| *it < index) => {
+            () if has_event && path.first().is_some_and(|it| *it < index) => {
                 Reason::Meanwhile
             }
-            () if step.has(LineKind::Note) => Reason::Noted,
+            () if has_event => Reason::Noted,
             () => Reason::Novel,
         };
         // Each fault counts, and each value, and the ends of each operation.
         let is_own =
-            step.node.is_empty() || reason == Reason::OnPath && steps.is_end_of_operation(index);
+            step.node.is_empty() || reason == Reason::Lost || reason == Reason::OnPath && steps.is_end_of_operation(index);
         let values = String::from_iter(names().filter(|it| it.starts_with('v')));
         let is_new = seen.insert((reason, form(step), values)) || is_own;
         reasons.push(
@@ -134,8 +144,10 @@ impl Causes {
             Some(before) => last_good_state(*before, &accused, steps),
             None => 0,
         };
-        let past = past(&path, &accused, steps);
-        let mut ranked = reasons(violation, steps, (&path, &past), first);
+        let losses = Accusation::losses_of(violation, steps).into_iter().take(LOSSES);
+        let losses = Vec::from_iter(losses.flat_map(|it| steps.all[it].undoes.into_iter().chain([it])));
+        let past = past(&[&path[..], &losses].concat(), &accused, steps);
+        let mut ranked = reasons(violation, steps, [&losses, &path, &past], first);
         let mut counts: SortedMap<String, usize> = SortedMap::new();
         past.iter()
             .for_each(|it| *counts.entry(form(&steps.all[*it])).or_default() += 1);
@@ -183,10 +195,11 @@ impl Causes {
         let (count, broken) = (counted(self.shown.len(), "step"), violation.broken);
         let mut text = format!("{count} that `{broken}` depends on, since {since}{others}:\n");
         for index in &self.shown {
-            let origin = if *index < self.first {
-                "  (earlier: the first of its kind)"
-            } else {
-                ""
+            let is_undone = self.shown.iter().any(|it| steps.all[*it].undoes == Some(*index));
+            let origin = match () {
+                () if is_undone => "  (a power loss undoes this)",
+                () if *index < self.first && !steps.all[*index].has(LineKind::Loss) => "  (earlier: the first of its kind)",
+                () => "",
             };
             let _ = writeln!(text, "{}{origin}", steps.all[*index].line());
         }

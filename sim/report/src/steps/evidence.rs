@@ -2,7 +2,9 @@
 
 use netsplit::{Span, Violation};
 
-use super::Steps;
+pub(super) use netsplit_testbed::run::first_case;
+
+use super::{Steps, operations_in};
 
 /// Times are traced in whole microseconds.
 const TICK: Span = Span::micros(1);
@@ -13,33 +15,14 @@ pub(super) fn words(text: &str) -> impl Iterator<Item = &str> {
         .filter(|it| !it.is_empty())
 }
 
-/// Numbers of the operations that a text names. The number in `c3.0/1#4` is part of another name.
-pub fn operations_in(text: &str) -> Vec<u64> {
-    let number = |(at, _): (usize, &str)| {
-        let digits = text[at + 1..].split(|c: char| !c.is_ascii_digit()).next()?;
-        let is_own = !text[..at].ends_with(char::is_alphanumeric);
-        digits.parse().ok().filter(|_| is_own)
-    };
-    let mut numbers = Vec::new();
-    for number in text.match_indices('#').filter_map(number) {
-        numbers.extend((!numbers.contains(&number)).then_some(number));
-    }
-    numbers
-}
-
-/// The first violation that a text of evidence shows. Further ones begin a line of their own.
-pub(super) fn first_case(evidence: &str) -> &str {
-    let is_next = |(at, _): &(usize, &str)| !evidence[at + 1..].starts_with(' ');
-    let end = evidence.match_indices('\n').find(is_next);
-    end.map_or(evidence, |(at, _)| &evidence[..at])
-}
-
 /// The operations and servers that a violation is about.
 pub(super) struct Accused {
     /// Numbers of operations, as the evidence names them.
     pub(super) operations: Vec<u64>,
     /// Index of the last step of each server that the evidence names, or that has answered one of the operations; the most suspect first.
     pub(super) last_steps: Vec<usize>,
+    /// Whether the evidence names a server.
+    pub(super) is_named: bool,
     /// Number of the steps up to the violation.
     pub(super) end: usize,
 }
@@ -73,7 +56,7 @@ impl Accused {
         let any = steps.all[..end]
             .iter()
             .rposition(|it| is_server(&it.node) && !it.lines.is_empty());
-        let mut last_steps: Vec<usize> = Vec::new();
+        let (mut last_steps, is_named) = (Vec::<usize>::new(), !named.is_empty());
         for step in answers.into_iter().chain(named) {
             let node = &steps.all[step].node;
             if is_server(node) && last_steps.iter().all(|it| steps.all[*it].node != *node) {
@@ -84,6 +67,7 @@ impl Accused {
         Accused {
             operations,
             last_steps,
+            is_named,
             end,
         }
     }
@@ -122,18 +106,5 @@ mod tests {
             let first = Accused::of(&violation, &steps).last_steps[0];
             assert_eq!(steps.all[first].node, accused);
         }
-    }
-
-    #[test]
-    fn operations_are_named_once_and_not_within_other_names() {
-        assert_eq!(
-            operations_in("a (#17) before #4, c3.0/1#9 and #17 #"),
-            [17, 4]
-        );
-    }
-
-    #[test]
-    fn first_case_keeps_its_indented_lines() {
-        assert_eq!(first_case("one\n  since\ntwo"), "one\n  since");
     }
 }

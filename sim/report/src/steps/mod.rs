@@ -1,15 +1,19 @@
 //! The steps of a run, each with its lines of the trace and the earlier steps that have caused it.
 
+mod account;
+pub mod accusation;
 pub mod brief;
 pub mod causes;
 mod evidence;
 mod recorder;
+pub mod witness;
 
 use std::fmt::Write as _;
 
 use netsplit::{SortedMap, Time, Violation};
 
-pub use self::evidence::operations_in;
+pub use netsplit_testbed::run::operations_in;
+
 pub use self::recorder::{record, with_sources};
 
 /// Longest line of a step, in characters.
@@ -26,6 +30,10 @@ pub enum LineKind {
     Disk,
     /// An event that the process reports.
     Note,
+    /// A line of a program's log.
+    Log,
+    /// What a power loss has taken from a file. It is the only line of its step.
+    Loss,
     /// A fault begins or ends, or a process goes down, starts or changes its role.
     Upheaval,
     /// Anything else.
@@ -64,6 +72,21 @@ pub struct Step {
     pub changes: Option<String>,
     /// The process and its disk after it, if they were asked for.
     pub state: Option<String>,
+    /// For a loss, the index of the step whose work it has undone.
+    pub undoes: Option<usize>,
+    /// Whether it does more than keep time and exchange heartbeats, or a step that does has caused it.
+    is_busy: bool,
+}
+
+/// A part of a request or of its response.
+#[derive(Clone, Debug)]
+pub struct Bytes {
+    /// Whether the client has sent it.
+    pub is_sent: bool,
+    /// The other end.
+    pub peer: String,
+    /// The bytes, with escapes for those that are no text.
+    pub text: String,
 }
 
 /// An operation of a client, by the indexes of its steps.
@@ -75,6 +98,10 @@ pub struct Operation {
     pub invoked: usize,
     /// Its last step, with the outcome.
     pub ended: Option<(usize, String)>,
+    /// The server that has answered it.
+    pub server: Option<String>,
+    /// What its client has exchanged with real servers meanwhile.
+    pub bytes: Vec<Bytes>,
 }
 
 /// A recorded run.
@@ -84,6 +111,8 @@ pub struct Steps {
     pub all: Vec<Step>,
     /// The operations, by id.
     pub operations: SortedMap<u64, Operation>,
+    /// Whether its servers are real ones.
+    is_of_programs: bool,
 }
 
 impl Steps {
@@ -117,6 +146,11 @@ impl Step {
     /// Whether it has a line of this kind.
     pub fn has(&self, kind: LineKind) -> bool {
         self.lines.iter().any(|it| it.kind == kind)
+    }
+
+    /// Whether it is only a timer or a heartbeat.
+    pub fn is_idle(&self) -> bool {
+        !self.is_busy
     }
 
     /// Place in the code of its first effect that has one.

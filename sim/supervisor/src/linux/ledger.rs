@@ -10,7 +10,7 @@ use nix::errno::Errno;
 use super::clocks::SECOND;
 use super::disk::{Disk, NameChange, Scope};
 use super::failure::{Result, fail};
-use crate::{DiskAccess, DiskFault, SyncId};
+use crate::{DiskAccess, DiskFault, FileEvent, FileState, SyncId};
 
 /// What a node's files may take in all. Each name counts as [`NAME_BYTES`].
 pub(crate) const DISK_BYTES: u64 = 1 << 30;
@@ -132,6 +132,7 @@ impl Ledger {
             length = disk.room(before.inode, &bytes);
             disk.admit(path, length, length == 0)?;
             disk.mark_written(before.inode, bytes.start..bytes.start + length);
+            disk.tell(|| FileEvent::Write(path.to_owned(), bytes.start..bytes.start + length));
             disk.accesses.extend(
                 (bytes.start + length < bytes.end)
                     .then(|| DiskAccess::RefusedWrite(path.to_owned())),
@@ -153,6 +154,9 @@ impl Ledger {
         if let Some(disk) = &mut self.disk {
             disk.admit(path, 0, false)?;
             disk.mark_resized(before.inode, before.size, size);
+            if size != before.size {
+                disk.tell(|| FileEvent::Resize(path.to_owned(), size));
+            }
         }
         self.modify(real_inode, size, wall_ns);
         Ok(())
@@ -184,6 +188,7 @@ impl Ledger {
         if let Some(disk) = &mut self.disk {
             disk.admit(path, 0, false)?;
             disk.mark_punched(note.inode, bytes);
+            disk.tell(|| FileEvent::Punch(path.to_owned(), bytes.clone()));
         }
         self.modify(real_inode, note.size, wall_ns);
         Ok(())
@@ -300,6 +305,19 @@ impl Ledger {
         accesses.map(std::mem::take).unwrap_or_default()
     }
 
+    pub(crate) fn keep_story(&mut self) {
+        self.disk.iter_mut().for_each(|it| it.story = Some(Vec::new()));
+    }
+
+    pub(crate) fn take_story(&mut self) -> Vec<FileEvent> {
+        let story = self.disk.as_mut().and_then(|it| it.story.as_mut());
+        story.map(std::mem::take).unwrap_or_default()
+    }
+
+    pub(crate) fn file_states(&self) -> std::io::Result<Vec<FileState>> {
+        self.disk.as_ref().map_or(Ok(Vec::new()), Disk::file_states)
+    }
+
     pub(crate) fn set_fault(&mut self, fault: Option<DiskFault>) {
         self.disk.iter_mut().for_each(|it| it.set_fault(fault));
     }
@@ -308,6 +326,7 @@ impl Ledger {
         if let Some(disk) = &mut self.disk {
             let id = disk.begin_sync(Path::new("/"), Scope::All)?;
             disk.accesses.pop();
+            disk.story.as_mut().map(Vec::pop);
             disk.persist(id);
         }
         Ok(())

@@ -153,7 +153,7 @@ fn judge(
     history: AnyHistory<'_>,
     result: &mut RunFacts,
     mode: &ModeCode<'_>,
-) -> (Option<GuaranteeUsage>, Tested) {
+) -> (Option<GuaranteeUsage>, Tested, Vec<netsplit::OpId>) {
     let (mut rulings, mut usage, mut tested) = (Vec::new(), None, Tested::default());
     let panic = panics::of(&mut || {
         run_checkers(setup, history, (result, mode), &mut rulings);
@@ -167,8 +167,18 @@ fn judge(
     let is_unused = usage
         .as_ref()
         .is_some_and(|usage| !usage.is_any_used(&setup.checkers));
+    let lost = rulings.iter().map(|(_, ruling)| &ruling.lost);
+    let lost = lost.max_by_key(|it| it.len()).cloned().unwrap_or_default();
     report(rulings, has_guarantees && is_unused, result);
     await_views(setup, result);
+    // A server that has lost its data often fails to recover too, much later.
+    if mode.hosts_programs && !result.violations.is_sorted_by_key(|it| it.at) {
+        result.violations.sort_by_key(|it| it.at);
+        result.cause.clear();
+    }
+    if let Some(first) = result.violations.first().filter(|_| mode.hosts_programs && result.cause.is_empty()) {
+        result.cause = super::cause::of_programs(first, history, &result.power_losses, &lost);
+    }
     let violations = &mut result.violations;
     hints::add(setup, &result.log, violations);
     let usage = usage.filter(|_| panic.is_none());
@@ -191,7 +201,7 @@ fn judge(
     tested.accepted.clone_from(&setup.expect.untested);
     tested.faults = std::mem::take(&mut result.fault_counts);
     tested.also_violated = std::mem::take(&mut result.also_violated);
-    (usage, tested)
+    (usage, tested, lost)
 }
 
 /// Tells the fault log what the world is like without faults.
@@ -234,7 +244,7 @@ fn check(
     mode: &ModeCode<'_>,
 ) -> Run {
     let (missed, phase_end) = (result.unknown.len(), Time::ZERO + setup.length);
-    let (usage, tested) = judge(setup, history, &mut result, mode);
+    let (usage, tested, lost) = judge(setup, history, &mut result, mode);
     let (mut violations, mut unknown, log) = (result.violations, result.unknown, result.log);
     // Views and sequential models are code of the mode, and the service is measured through the same views.
     let is_measured = mode.is_measured && usage.is_some();
@@ -272,6 +282,7 @@ fn check(
         usage: usage.filter(|_| violations.is_empty()),
         violations,
         cause: result.cause,
+        lost,
         unknown,
         missed,
         idle_faults: result.idle_faults,

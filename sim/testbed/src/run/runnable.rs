@@ -57,6 +57,11 @@ impl dyn Runnable + '_ {
         self.start(seed, RunOptions::default()).finish()
     }
 
+    /// The same without any shortcut for programs, as the second run that confirms a failure.
+    pub fn run_plainly(&self, seed: u64) -> Run {
+        self.start(seed, RunOptions::default().plain()).finish()
+    }
+
     /// Runs it, and measures the service.
     pub fn run_and_measure_service(&self, seed: u64, backend: Backend) -> Run {
         self.run_with(seed, RunOptions::on(backend).measuring(Measures::Service))

@@ -163,6 +163,7 @@ impl<'a> Validator<'a> {
             length,
             waits_for_setup: false,
             start_seed: None,
+            ends_at_violation: false,
             calm: self.recovery_scope(file.heal.as_ref())?,
             network,
             disk: self.disk(&file.disk, &machine)?,

@@ -99,6 +99,8 @@ pub struct Setup {
     pub waits_for_setup: bool,
     /// The seed of the machines and the network until [`Order::Vary`](crate::world::director::Order::Vary), if not that of the run.
     pub start_seed: Option<u64>,
+    /// Whether the history is checked while a run goes on, and a violation ends it.
+    pub ends_at_violation: bool,
     /// Placement of nodes.
     pub zones: Zones,
     /// Links.

@@ -5,6 +5,7 @@ use netsplit::{NodeId, Time};
 use super::current_step;
 use super::director::Orders;
 use super::environment::{Environment, Processes};
+use super::lookout::Lookout;
 use super::observer::{Observations, Observer};
 use super::probe::Probe;
 use super::runtime::Runtime;
@@ -79,6 +80,7 @@ pub(super) struct Control<'a> {
     pub(super) most_queued: usize,
     /// The panic that has ended the run.
     pub(super) panic: Option<Panic>,
+    pub(super) lookout: Option<Lookout>,
     director: Option<Orders>,
     observer: Option<Observer<'a>>,
 }
@@ -106,6 +108,7 @@ impl<'a> Control<'a> {
                 + MAX_QUEUED_PER_PEER * env.servers * env.servers
                 + env.schedule.faults.len(),
             panic: None,
+            lookout: env.setup.ends_at_violation.then(Lookout::default),
             director: None,
             observer: None,
         }
@@ -132,13 +135,16 @@ impl<'a> Control<'a> {
 
     /// Whether [`Control::attend`] has anything to do.
     pub(super) fn is_attended(&self) -> bool {
-        self.director.is_some() || self.observer.is_some()
+        self.director.is_some() || self.observer.is_some() || self.lookout.is_some()
     }
 
     /// Obeys the director, and tells the observer what is new.
     pub(super) fn attend(&mut self, env: &mut Environment, nodes: &mut dyn Processes) {
         if let Some(orders) = &self.director {
             env.obey(nodes, orders);
+        }
+        if let Some(lookout) = self.lookout.as_mut().filter(|_| !env.over) {
+            lookout.look(env, nodes);
         }
         if let (Some(observer), Some(observations)) = (&mut self.observer, &mut env.observations) {
             observations.new.drain(..).for_each(observer);

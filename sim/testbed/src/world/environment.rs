@@ -31,6 +31,7 @@ use crate::world::nodes::any_message::AnyMessage;
 use crate::world::observer::Observations;
 use crate::world::probe::Probe;
 use netsplit_checkers::fault_log::FaultLog;
+use netsplit_checkers::history::AnyHistory;
 
 /// Event that depends on no protocol.
 #[derive(Clone)]
@@ -84,6 +85,8 @@ pub(crate) trait Processes {
     /// Nodes of the external simulator, if it executes this run.
     fn external(&mut self) -> Option<&mut dyn ExternalSimulator>;
 
+    /// The operations of the clients so far.
+    fn history(&self) -> AnyHistory<'_>;
     /// Varies the later draws of all timers.
     fn vary_timers(&mut self, salt: u64);
 
@@ -259,6 +262,8 @@ pub(crate) struct Environment<'a> {
     pub(crate) also_violated: Vec<Violation>,
     /// Cause of the violation, for guarantees that can fail in several ways.
     pub(crate) cause: String,
+    /// The times at which machines have lost power.
+    pub(crate) power_losses: Vec<Time>,
     pub(crate) over: bool,
     /// Whether there is an observer, or a `tracing` subscriber may be active. Otherwise a run skips all traces after a single check.
     pub(crate) traced: bool,
@@ -309,6 +314,7 @@ impl<'a> Environment<'a> {
             violations: Vec::new(),
             also_violated: Vec::new(),
             cause: String::new(),
+ power_losses: Vec::new(),
             over: false,
             traced: LevelFilter::current() != LevelFilter::OFF,
             zones,

@@ -25,6 +25,7 @@ pub mod event_queue;
 mod goals;
 pub(crate) mod guarantees;
 mod host;
+mod lookout;
 mod nemesis;
 mod net;
 mod node_index;
@@ -240,6 +241,7 @@ impl<'a, M: Mode> World<'a, M> {
     #[must_use]
     pub fn without_checks(mut self) -> World<'a, M> {
         (self.nodes.checked_servers, self.control.recovers) = (0, false);
+        self.control.lookout = None;
         self.nodes.rewrites = None;
         self
     }

@@ -32,6 +32,8 @@ pub struct RunFacts {
     /// Cause of the violation, for guarantees that can fail in several ways: the location of a panic, or the part of the
     /// recovery that is missing.
     pub cause: String,
+    /// The times at which machines have lost power.
+    pub power_losses: Vec<Time>,
     /// Faults that never took effect, so that the run shows less than intended.
     pub unknown: Vec<String>,
     /// How often each fault and step was due, and struck.
@@ -112,6 +114,7 @@ impl Environment<'_> {
             digest,
             violations: self.violations,
             cause: self.cause,
+ power_losses: self.power_losses,
             unknown: if needs_all_faults {
                 self.schedule.without_effect()
             } else {

@@ -59,9 +59,17 @@ impl Environment<'_> {
         }
     }
 
+    /// Whether the records on a disk are what the process has written. Those of a program only stand for its files, of which it tells itself.
+    pub(super) fn shows_records(&self) -> bool {
+        self.setup.program.is_none()
+    }
+
     /// A write of one record.
     #[cold]
     pub(super) fn trace_write(&self, slot: usize, record: &dyn Display) {
+        if !self.shows_records() {
+            return;
+        }
         trace!(target: "world", at = %self.now, node = %self.ids[slot], part = "disk", wrote = true, "writes {record}");
     }
 
@@ -77,6 +85,9 @@ impl Environment<'_> {
     /// The end of a flush, after which so many writes wait.
     #[cold]
     pub(super) fn trace_flush(&self, slot: usize, unflushed: usize) {
+        if !self.shows_records() {
+            return;
+        }
         trace!(target: "world", at = %self.now, node = %self.ids[slot], part = "disk", unflushed = unflushed as u64, "flushed, {}", match unflushed {
             1 => "1 write waits".to_owned(),
             writes => format!("{writes} writes wait"),

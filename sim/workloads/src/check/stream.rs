@@ -168,7 +168,10 @@ fn sum(mut of_keys: Vec<(&str, Findings)>, is_run: bool) -> Findings {
                 .iter_mut()
                 .find(|known| known.name == anomaly.name)
             {
-                Some(known) => known.count += anomaly.count,
+                Some(known) => {
+known.count += anomaly.count;
+known.lost.extend(anomaly.lost);
+}
                 None => {
                     anomaly.text = on_key(&anomaly.text);
                     all.anomalies.push(anomaly);

@@ -209,6 +209,7 @@ struct Sum {
     judged: u64,
     /// Evidence against the first object that has anomalies.
     violation: Option<(String, Vec<OpId>)>,
+    lost: Vec<OpId>,
     /// Why the operations that were judged prove nothing.
     unknown: Option<String>,
     /// Why an object had none to judge.
@@ -227,6 +228,7 @@ impl Sum {
 
     fn add(&mut self, findings: &Findings, names: &RunNames) {
         self.judged += findings.judged;
+        self.lost.extend(findings.lost().filter_map(|it| names.id(it)));
         if !findings.anomalies.is_empty() {
             let shown = findings.anomalies.iter().flat_map(|it| &it.operations);
             let ids = shown.filter_map(|it| names.id(*it));
@@ -246,7 +248,11 @@ impl Sum {
             .unknown
             .or(self.empty.filter(|_| !self.has_decided_object));
         match (self.violation, unknown) {
-            (Some((text, operations)), _) => Judgement::violated(self.judged, text, operations),
+            (Some((text, operations)), _) => {
+    let mut judgement = Judgement::violated(self.judged, text, operations);
+    judgement.lost = self.lost;
+    judgement
+}
             // A run that ends early has a reason of its own.
             (None, Some(why)) if is_complete => Judgement::unknown(self.judged, why),
             (None, _) => Judgement::holds(self.judged),

@@ -288,7 +288,7 @@ impl Message {
         if let Some(&offset) = self.offsets.keys().next_back()
             && let Some((highest, poller)) = log.highest_polled.filter(|it| it.0 >= offset)
         {
-            findings.report("lost-write", || {
+            findings.report_loss("lost-write", sender, || {
                 let text = format!(
                     "expected a poll to return {}, which {} sent to offset {offset}, but none did, although {} polled offset {highest}",
                     subject(),

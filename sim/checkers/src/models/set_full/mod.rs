@@ -300,7 +300,7 @@ impl<'a> Checker<'a> {
                 lost_latencies.extend(latency(history, known, element.last_present));
                 let example =
                     || element.missed_by(read, known, ", and no later read has it", names);
-                self.findings.report("lost", example);
+                self.findings.report_loss("lost", element.add, example);
             }
         }
         let findings = &mut self.findings;

@@ -3,14 +3,13 @@
 use clap::Args;
 use miette::Report;
 use netsplit::{NodeId, Span, Time};
-use netsplit_testbed::run::{Run, Runnable};
+use netsplit_testbed::run::{Run, RunOptions, Runnable};
 use netsplit_testbed::world::probe::{Probe, States};
-use netsplit_testbed::world::runtime::Backend;
 
 use crate::cli::{interrupt, print, threads};
 use netsplit_report::counted;
 use netsplit_report::steps::causes::Causes;
-use netsplit_report::steps::{self, Steps};
+use netsplit_report::steps::{self, Steps, witness};
 use netsplit_search::moment::{self, Curve, Search};
 
 /// Events from which on a run takes many seconds to record.
@@ -63,7 +62,10 @@ impl<'a> Failure<'a> {
         seed: u64,
         flag: &str,
     ) -> Result<Failure<'a>, Report> {
-        let run = scenario.run(seed, Backend::Default);
+        let (run, steps) = witness::run(scenario, seed, RunOptions::default(), |_| true);
+        if let Some(steps) = steps {
+            return Ok(Failure { scenario, run, steps });
+        }
         if run.violations.is_empty() {
             let help = "`run` names a seed that fails: pass it with --seed";
             miette::bail!(

@@ -114,6 +114,10 @@ impl Inode {
         self.dirty.extend(update.changed.pages.keys());
     }
 
+    pub(super) fn has_lost_pages(&self) -> bool {
+        !self.lost.is_empty()
+    }
+
     /// Whether it was emptied, and has been written since, while the disk has older bytes.
     pub(super) fn is_rewritten(&self) -> bool {
         self.least_length == 0 && self.durable.length > 0 && !self.dirty.is_empty()

@@ -8,6 +8,7 @@ mod damage;
 mod extents;
 mod inode;
 mod journal;
+mod story;
 mod write_back;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -26,7 +27,7 @@ use super::failure::{Result, fail};
 use super::ledger::Note;
 use super::overlay::{Content, Overlay};
 use super::random::Random;
-use crate::{DiskAccess, DiskFault, SyncId};
+use crate::{DiskAccess, DiskFault, FileEvent, SyncId};
 
 pub(crate) use contents::{Contents, SECTOR, WHOLE};
 pub(crate) use journal::{NameChange, Named};
@@ -48,6 +49,8 @@ pub(crate) struct Disk {
     spare_pages: u64,
     random: Random,
     pub(crate) accesses: Vec<DiskAccess>,
+    /// What has happened to its files, if the caller wants that.
+    pub(crate) story: Option<Vec<FileEvent>>,
 }
 
 #[derive(Clone, Debug)]
@@ -82,6 +85,7 @@ impl Disk {
         Self {
             last_sync: self.last_sync,
             is_ext4: self.is_ext4,
+            story: self.story.as_ref().map(|_| Vec::new()),
             ..Self::default()
         }
     }
@@ -136,6 +140,7 @@ impl Disk {
     }
 
     pub(super) fn record(&mut self, change: NameChange) {
+        self.tell_name(&change);
         self.journal.record(change);
     }
 
@@ -217,6 +222,7 @@ impl Disk {
         };
         let id = self.begin_writing(&inodes, &bytes, names)?;
         self.accesses.push(DiskAccess::Sync(path.to_owned(), id));
+        self.tell(|| FileEvent::Sync(path.to_owned()));
         Ok(id)
     }
 
@@ -300,7 +306,9 @@ impl Overlay {
         let Some(mut disk) = self.0.ledger().disk.take() else {
             return Ok(());
         };
+        let seen = disk.story.is_some().then(|| disk.before_loss()).transpose()?;
         disk.cut_power(seed)?;
+        seen.map(|it| disk.tell_losses(&it)).transpose()?;
         let before = self.0.ledger().clone();
         self.0.wipe()?;
         self.0.ledger().reboot(&before, disk.journal.hidden.clone());

@@ -3,7 +3,7 @@
 use std::io;
 
 use super::{Disk, WHOLE};
-use crate::DiskAccess;
+use crate::{DiskAccess, FileEvent};
 use crate::linux::clocks::SECOND;
 
 /// The time between two rounds: `vm.dirty_writeback_centisecs`, and the `commit` of ext4.
@@ -42,6 +42,7 @@ impl Disk {
     fn write_unasked(&mut self, inodes: &[u64], names: u64) -> io::Result<()> {
         let id = self.begin_writing(inodes, &WHOLE, names)?;
         self.accesses.push(DiskAccess::WriteBack(id));
+        self.tell(|| FileEvent::WriteBack);
         Ok(())
     }
 

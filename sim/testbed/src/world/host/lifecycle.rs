@@ -68,8 +68,10 @@ impl GracefulStops {
 impl Environment<'_> {
     /// Prepares a machine for the boot of its process.
     pub(crate) fn prepare_boot(&mut self, nodes: &mut dyn Processes, slot: usize, records: usize) {
+        let records = self.shows_records().then_some(records);
         let machine = &mut self.machines[slot];
-        debug!(target: "world", at = %self.now, node = %machine.id, started = true, "starts, incarnation {}, {}", machine.incarnation.0, counted(records, "record"));
+        debug!(target: "world", at = %self.now, node = %machine.id, started = true, "starts, incarnation {}{}", machine.incarnation.0,
+            records.map_or(String::new(), |it| format!(", {}", counted(it, "record"))));
         if machine.incarnation.0 == 0 || machine.powered_off {
             let up = Key::new(self.seed, Purpose::Uptime(slot as u32))
                 .draw(machine.incarnation.0.into());
@@ -153,12 +155,16 @@ impl Environment<'_> {
             self.log_progress(nodes, &[slot], false);
             self.spare_last_write();
         }
+        let shows_records = self.shows_records();
         let machine = &mut self.machines[slot];
         machine.up = false;
         machine.disk_ordinal += 1;
         let draw = machine.disk_draws.draw(machine.disk_ordinal);
         let unflushed = nodes.crash(slot, draw);
-        debug!(target: "world", at = %self.now, node = %machine.id, crashed = true, "goes down, {} not flushed", counted(unflushed, "write"));
+        debug!(target: "world", at = %self.now, node = %machine.id, crashed = true, "goes down{}", match shows_records {
+            true => format!(", {} not flushed", counted(unflushed, "write")),
+            false => String::new(),
+        });
         machine.cpu.next_input_at = None;
         machine.cpu.busy_until = Time::ZERO;
         machine.closing.clear();

@@ -247,6 +247,10 @@ impl<M: Mode> Processes for Nodes<'_, M> {
         self.events.external()
     }
 
+    fn history(&self) -> netsplit_checkers::history::AnyHistory<'_> {
+        self.history.erased()
+    }
+
     fn vary_timers(&mut self, salt: u64) {
         self.all.iter_mut().for_each(|it| it.timers.vary(salt));
     }

@@ -11,6 +11,8 @@ use crate::debug_text::DebugText;
 use crate::world::Observed;
 use crate::world::environment::Environment;
 
+const DOWN: &str = "the process is down";
+
 /// What a probe remembers within a step.
 #[derive(Default)]
 pub(crate) struct Probed {
@@ -56,7 +58,7 @@ impl<M: Mode> Nodes<'_, M> {
         let (is_wanted, is_whole) = env.wanted_state(slot);
         let before = self.probed.before.take();
         if is_wanted {
-            let state = is_whole.then(|| self.state_text(slot));
+            let state = is_whole.then(|| self.state_text(env, slot));
             env.trace_state(slot, before.zip(self.process_text(slot)), state);
         }
     }
@@ -65,12 +67,17 @@ impl<M: Mode> Nodes<'_, M> {
     #[cold]
     pub(crate) fn end_probed_run(&self, env: &Environment) {
         if let Some(slot) = env.wanted_at_end() {
-            env.trace_state(slot, None, Some(self.state_text(slot)));
+            env.trace_state(slot, None, Some(self.state_text(env, slot)));
         }
     }
 
     /// A process and its disk.
-    fn state_text(&self, slot: usize) -> String {
+    fn state_text(&self, env: &Environment, slot: usize) -> String {
+        if let Some(disk_text) = M::EXTRAS.disk_text {
+            let (machine, process) = (&env.machines[slot], self.process_text(slot));
+            let files = disk_text(&self.out, machine.id, machine.history);
+            return format!("{}\n\n{files}", process.as_deref().unwrap_or(DOWN));
+        }
         let disk = &self.all[slot].disk;
         let (mut durable, mut cached) = (Vec::new(), Vec::new());
         for record in disk.view().records {
@@ -117,7 +124,7 @@ fn state_text(
     durable: &[Result<&dyn Display, Damage>],
     cached: &[(bool, Vec<&dyn Display>)],
 ) -> String {
-    let mut text = process.map_or("the process is down".into(), |it| DebugText(&it).laid_out());
+    let mut text = process.map_or(DOWN.into(), |it| DebugText(&it).laid_out());
     let _ = write!(text, "\n\non disk, {}:", counted(durable.len(), "record"));
     for record in durable {
         let _ = match record {

@@ -1,0 +1,143 @@
+//! What the trace and `--state` say of a server's files.
+
+use std::fmt::Write as _;
+use std::path::Path;
+
+use netsplit_supervisor::{FileEvent, FileState, Loss, Unsynced};
+use netsplit_testbed::world::current_step;
+use tracing::{Level, debug, enabled, trace};
+
+use super::programs::DIRECTORY;
+use crate::text::printable;
+
+/// The files that `--state` lists beside those that differ from the disk.
+const MOST_SYNCED_FILES: usize = 40;
+
+/// Whether a subscriber may want the story.
+pub(crate) fn is_wanted() -> bool {
+    enabled!(target: "world", Level::DEBUG)
+}
+
+/// A path within the node's directory, where it is.
+pub(super) fn shown(path: &Path) -> String {
+    let below = path.strip_prefix(DIRECTORY).ok();
+    let below = below.filter(|it| !it.as_os_str().is_empty());
+    printable(below.unwrap_or(path).as_os_str().as_encoded_bytes(), 200)
+}
+
+/// The sentence for a loss, and the first byte that it has changed, if it is about bytes.
+fn describe(file: &str, loss: &Loss) -> (String, Option<u64>) {
+    let sized = |size: &Option<u64>| size.map_or(String::new(), |it| format!(" ({it} B)"));
+    let of_name = |why: &Unsynced| match why {
+        Unsynced::UnderWay => "the sync of its directory had not reached the disk",
+        _ => "its directory was not synced",
+    };
+    let of_bytes = |why: &Unsynced| match why {
+        Unsynced::Never => "it was not synced",
+        Unsynced::UnderWay => "its last sync had not reached the disk",
+        Unsynced::Failed => "a sync of it had failed",
+    };
+    match loss {
+        Loss::Name(size, why) => (format!("loses `{file}`{}: {}", sized(size), of_name(why)), None),
+        Loss::Rename(former, why) => {
+            let (former, why) = (shown(former), of_name(why));
+            (format!("loses the rename of `{former}` to `{file}`: {why}"), None)
+        }
+        Loss::Removal(size) => {
+            let why = "the change of its directory had not reached the disk";
+            (format!("has the former `{file}`{} again: {why}", sized(size)), None)
+        }
+        Loss::Length([seen, kept], why) => {
+            let what = match seen.checked_sub(*kept) {
+                Some(lost) if *kept == 0 => format!("loses all {lost} B of `{file}`"),
+                Some(lost) => format!("loses the last {lost} B of `{file}`, and keeps {kept} B"),
+                None => format!("has {kept} B of `{file}` again, in place of {seen} B"),
+            };
+            (format!("{what}: {}", of_bytes(why)), Some(*kept.min(seen)))
+        }
+        Loss::Bytes(first, count, why) => {
+            let why = of_bytes(why);
+            (format!("loses {count} B within `{file}`, from byte {first} on: {why}"), Some(*first))
+        }
+    }
+}
+
+/// Traces an event. Its fields let a reader find the step whose work a power loss has undone.
+pub(super) fn trace(event: &FileEvent) {
+    let Some((at, node)) = current_step::get() else {
+        return;
+    };
+    let of_name = |path: &Path, text: &str| {
+        let file = shown(path);
+        trace!(target: "world", %at, %node, part = "disk", wrote = true, file, "{text} {file}");
+    };
+    let of_bytes = |path: &Path, offset: u64, end: u64, text: &dyn Fn(&str) -> String| {
+        let file = shown(path);
+        trace!(target: "world", %at, %node, part = "disk", wrote = true, file, offset, end, "{}", text(&file));
+    };
+    match event {
+        FileEvent::Create(path) => of_name(path, "creates"),
+        FileEvent::CreateFolder(path) => of_name(path, "creates the directory"),
+        FileEvent::Remove(path) => of_name(path, "removes"),
+        FileEvent::Rename(from, to) => {
+            let (former, file) = (shown(from), shown(to));
+            trace!(target: "world", %at, %node, part = "disk", wrote = true, file, former, "renames {former} to {file}");
+        }
+        FileEvent::Write(path, bytes) => of_bytes(path, bytes.start, bytes.end, &|file| {
+            format!("writes {} B to {file} at {}", bytes.end - bytes.start, bytes.start)
+        }),
+        FileEvent::Punch(path, bytes) => of_bytes(path, bytes.start, bytes.end, &|file| {
+            format!("clears {} B of {file} at {}", bytes.end - bytes.start, bytes.start)
+        }),
+        FileEvent::Resize(path, size) => {
+            of_bytes(path, *size, u64::MAX, &|file| format!("resizes {file} to {size} B"));
+        }
+        FileEvent::Sync(path) => trace!(target: "world", %at, %node, part = "disk", "syncs {}", shown(path)),
+        FileEvent::WriteBack => trace!(target: "world", %at, %node, part = "disk", "the kernel writes back"),
+        FileEvent::Loss(path, loss) => {
+            let file = shown(path);
+            let (text, offset) = describe(&file, loss);
+            debug!(target: "world", %at, %node, part = "disk", power_loss = true, file, offset, "after the power loss it {text}");
+        }
+    }
+}
+
+/// Traces the result of the syncs of these files. Without any, the kernel has written unasked.
+pub(super) fn trace_end(files: &[String], result: &str) {
+    if let Some((at, node)) = current_step::get() {
+        let subject = match files {
+            [] => "the write-back".to_owned(),
+            _ => format!("the sync of {}", files.join(", ")),
+        };
+        trace!(target: "world", %at, %node, part = "disk", unflushed = 0_u64, "{subject} {result}");
+    }
+}
+
+/// A table of files. Without power, only what the disk has counts.
+pub(super) fn table(mut files: Vec<FileState>, has_power: bool) -> String {
+    let is_synced = |it: &FileState| it.size == it.durable_size && !it.is_replaced && it.changed_bytes == 0;
+    let mut text = match has_power {
+        true => "files:".to_owned(),
+        false => "The power has failed. The next start finds what is durable, and perhaps a part of the rest:".to_owned(),
+    };
+    let (all, mut synced) = (files.len(), 0..);
+    files.retain(|it| !is_synced(it) || synced.next() < Some(MOST_SYNCED_FILES));
+    let _ = write!(text, "\n  {:>12}  {:>12}  name", "durable", "volatile");
+    for file in &files {
+        let size = |size: Option<u64>| size.map_or("-".to_owned(), |it| format!("{it} B"));
+        let remark = match (file.size, file.durable_size, file.changed_bytes) {
+            (None, ..) => ": removed, but its directory is not synced".to_owned(),
+            (_, None, _) => ": its directory is not synced".to_owned(),
+            _ if file.is_replaced => ": the disk has an earlier file, since its directory is not synced".to_owned(),
+            (.., changed @ 1..) => format!(": {changed} B that were written over are not synced"),
+            _ if is_synced(file) => String::new(),
+            _ => ": not synced".to_owned(),
+        };
+        let (durable, volatile) = (size(file.durable_size), size(file.size));
+        let _ = write!(text, "\n  {durable:>12}  {volatile:>12}  {}{remark}", shown(&file.path));
+    }
+    if all > files.len() {
+        let _ = write!(text, "\n  and {} more, which are synced", all - files.len());
+    }
+    text
+}

@@ -1,0 +1,85 @@
+//! What the evidence of a violation is about, and the cause that shrinking keeps for real servers.
+//!
+//! A guarantee can break in several ways, and a smaller scenario often breaks it in another one. No code of a real server tells which, so
+//! the cause is what can be seen from outside: whether writes are lost, whether power failed between the operations that contradict each
+//! other, and what a server logged before it exited.
+
+use netsplit::{OpId, Time, Violation};
+use netsplit_checkers::history::AnyHistory;
+
+/// Words of a line in which a server says why it gives up.
+const FATAL_WORDS: [&str; 6] = ["panic", "fatal", "assert", "exception", "corrupt", "error"];
+
+/// Numbers of the operations that a text names. The number in `c3.0/1#4` is part of another name.
+pub fn operations_in(text: &str) -> Vec<u64> {
+    let number = |(at, _): (usize, &str)| {
+        let digits = text[at + 1..].split(|c: char| !c.is_ascii_digit()).next()?;
+        let is_own = !text[..at].ends_with(char::is_alphanumeric);
+        digits.parse().ok().filter(|_| is_own)
+    };
+    let mut numbers = Vec::new();
+    for number in text.match_indices('#').filter_map(number) {
+        numbers.extend((!numbers.contains(&number)).then_some(number));
+    }
+    numbers
+}
+
+/// The first violation that a text of evidence shows. Further ones begin a line of their own.
+pub fn first_case(evidence: &str) -> &str {
+    let is_next = |(at, _): &(usize, &str)| !evidence[at + 1..].starts_with(' ');
+    let end = evidence.match_indices('\n').find(is_next);
+    end.map_or(evidence, |(at, _)| &evidence[..at])
+}
+
+/// The cause of a violation by real servers, in a run with these power losses and lost writes.
+pub(super) fn of_programs(violation: &Violation, history: AnyHistory<'_>, power_losses: &[Time], lost: &[OpId]) -> String {
+    let evidence = first_case(&violation.evidence);
+    if let Some((_, log)) = evidence.split_once("ends with:\n") {
+        return last_words(log);
+    }
+    let named = operations_in(evidence).into_iter().map(|it| OpId(it as u32));
+    let invoked = named.chain(lost.iter().copied()).filter_map(|it| history.entry(it));
+    let Some(since) = invoked.map(|it| it.0.invoked.at).min() else {
+        return String::new();
+    };
+    let what = if lost.is_empty() { "wrong answer" } else { "lost write" };
+    match power_losses.iter().any(|it| (since..=violation.at).contains(it)) {
+        true => format!("{what} across a power loss"),
+        false => what.to_owned(),
+    }
+}
+
+/// The line of a log that tells most of an exit, without the words that have digits: times, addresses and indexes differ between runs.
+fn last_words(log: &str) -> String {
+    let log = log.to_lowercase();
+    let line = FATAL_WORDS.iter().find_map(|word| log.lines().find(|it| it.contains(word)));
+    let words = line.unwrap_or_default().split(|it: char| !it.is_alphanumeric());
+    let is_stable = |it: &&str| !it.is_empty() && it.chars().all(char::is_alphabetic);
+    Vec::from_iter(words.filter(is_stable)).join(" ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn exits_have_one_cause_if_only_numbers_differ() {
+        let cause = last_words("12:01 n1 starts\n12:02 PANIC: entry 17 is missing\nbye");
+        assert_eq!(cause, "panic entry is missing");
+        assert_eq!(last_words("09:00 PANIC: entry 4 is missing"), cause);
+        assert_ne!(last_words("09:00 PANIC: the checksum is wrong"), cause);
+    }
+
+    #[test]
+    fn operations_are_named_once_and_not_within_other_names() {
+        assert_eq!(
+            operations_in("a (#17) before #4, c3.0/1#9 and #17 #"),
+            [17, 4]
+        );
+    }
+
+    #[test]
+    fn first_case_keeps_its_indented_lines() {
+        assert_eq!(first_case("one\n  since\ntwo"), "one\n  since");
+    }
+}
