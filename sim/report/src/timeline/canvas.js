@@ -21,14 +21,6 @@ const kindColour = (kind) => {
   return `kind-${place < HUES ? place : 'rest'}`;
 };
 
-/** Roles that all may have are pale, in the order in which they appear; a leader's colour tells its term from others. */
-const plainRoles = [...new Set(states.filter(({ role, rank }) => role && !rank).map(({ role }) => role))];
-const roleColour = ({ role, rank }) => {
-  // Who claims no role looks like who claims the usual one.
-  const place = Math.max(0, plainRoles.indexOf(role));
-  return rank ? `rank-${rank % 6}` : `role-${Math.min(place, 4)}`;
-};
-
 const SMALL = '11px system-ui, sans-serif';
 
 class Painter {
@@ -103,6 +95,7 @@ function paint(painter, scene) {
   paintLanes(painter, scene);
   scene.traffic.forEach((shape) => paintTraffic(painter, shape));
   paintArrows(painter, scene);
+  scene.rivalries.forEach(({ lane, x0, x1 }) => painter.fill('rivalry', x0, lane.y + 1, Math.max(2, x1 - x0), BAR + 8));
   scene.states.forEach((shape) => paintState(painter, shape));
   scene.counted.forEach(({ lane, x0, x1, outcome }) => paintOutcome(painter, outcome, x0, lane.y + 5, x1 - x0));
   scene.operations.forEach((shape) => paintOperation(painter, shape));
@@ -111,6 +104,7 @@ function paint(painter, scene) {
   labelEvidence(labels, scene);
   labelAccused(labels, scene);
   labelBars(labels, scene);
+  labelRivalries(labels, scene);
   labelMarks(labels, scene);
   labelArrows(labels, scene);
   pen.restore();
@@ -125,6 +119,7 @@ function paintLanes(painter, { place, bands, x, from, until }) {
   bands.forEach(({ lane, x0, x1, side }) => {
     painter.fill(side ? 'fault-other' : 'fault', x0, lane.y, x1 - x0, lane.height - 1);
   });
+  if (place.others) painter.fill('no-role', GUTTER, place.others.y + 5, place.width, BAR);
   if (run.recovery !== null) painter.line('muted', x(run.recovery), place.top, x(run.recovery), place.height, 1, [2, 3]);
   if (x(END) < place.width) painter.fill('beyond', x(END), 0, place.width, place.height);
 }
@@ -187,7 +182,8 @@ function paintState(painter, { lane, x0, x1, state, more }) {
     painter.fill('down', x0, y, width, BAR);
     hatch(painter, x0, y, width, 'down-line');
   } else {
-    painter.fill(roleColour(state), x0, y, width, BAR);
+    // A gap sets one term apart from the next.
+    painter.fill(roleColour(state), x0, y, Math.max(1, width - 1), BAR);
     if (paused) hatch(painter, x0, y, width, 'muted');
   }
 }
@@ -288,6 +284,7 @@ function paintNames(painter, { place }) {
     painter.text(run.nodes[node], 12, y + 5 + BAR / 2 + 0.5, accused ? 'violation' : isClient(node) ? 'muted' : 'ink');
     painter.pen.font = SMALL;
   }
+  if (place.others) painter.text('others', 12, place.others.y + 5 + BAR / 2, 'muted');
   painter.fill('paper', 0, 0, GUTTER, place.top - 6);
   if (faults.length) painter.text('faults', 12, AXIS + FAULT / 2, 'muted');
   if (!place.overflow) return;

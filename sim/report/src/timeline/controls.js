@@ -1,4 +1,4 @@
-// Mouse and keys, the text of what is under the pointer, and the start of it all.
+// Mouse and keys, and the text of what is under the pointer.
 
 /** How far a point is from an arrow. */
 function distance({ x0, y0, x1, y1 }, x, y) {
@@ -120,7 +120,7 @@ function listenToMouse() {
     tip.classList.toggle('kept', kept);
     const { left, top } = stage.getBoundingClientRect();
     const shape = under(event.clientX - left, event.clientY - top);
-    if (shape?.mark || shape?.one !== undefined) openStepOf(shape);
+    if (shape) openStepOf(shape);
   });
   stage.addEventListener('pointerleave', () => { if (!kept) hideTip(); });
 }
@@ -158,14 +158,17 @@ const KEYS = {
   ArrowLeft: () => pan(-0.2), ArrowRight: () => pan(0.2), a: () => pan(-0.2), d: () => pan(0.2),
   ArrowUp: () => scroll(-40), ArrowDown: () => scroll(40),
   '+': () => zoom(0.6), '=': () => zoom(0.6), w: () => zoom(0.6), '-': () => zoom(1 / 0.6), s: () => zoom(1 / 0.6),
-  0: showAll, t: togglePlots, f: showFailure, n: () => step(1), p: () => step(-1), k: () => stepFault(1), j: () => stepFault(-1), '/': () => find('search').focus(), Escape: hideTip,
+  0: showAll, t: togglePlots, f: showFailure, n: () => stepNote(1), p: () => stepNote(-1), k: () => stepFault(1), j: () => stepFault(-1),
+  l: openLog, '/': () => find('search').focus(), Escape: () => { hideTip(); closeStep(); },
 };
 
 function listenToKeys() {
   document.addEventListener('keydown', (event) => {
     const { target, key } = event;
-    if (target.matches('input')) {
-      if (key === 'Escape') stage.focus();
+    if (target === find('search')) {
+      if (key !== 'Escape') return;
+      clearSearch();
+      stage.focus();
       return;
     }
     if (event.ctrlKey || event.metaKey || event.altKey || document.querySelector('dialog[open]') || !Object.hasOwn(KEYS, key)) return;
@@ -174,15 +177,16 @@ function listenToKeys() {
       PLOT_KEYS[key]();
     } else {
       // Any other key is about the timeline.
-      if (key !== 't') showPlots(false);
+      if (key !== 't' && key !== 'l') showPlots(false);
       KEYS[key]();
     }
   });
 }
 
-/** The run beside this one was moved: this one follows. */
+/** Follows the run beside this one, and the address of the page around both. */
 function listenToNeighbour() {
   addEventListener('message', ({ source, data }) => {
+    if (source === parent && typeof data?.address === 'string') restoreView(data.address);
     if (source !== parent || !Number.isFinite(data?.from) || !Number.isFinite(data?.until)) return;
     view.follows = true;
     view.scroll = data.scroll;
@@ -191,56 +195,3 @@ function listenToNeighbour() {
     view.follows = false;
   });
 }
-
-/** Lets a button copy the text of an element. */
-function copies(button, from) {
-  find(button).addEventListener('click', async ({ target }) => {
-    // A page that was opened from a file may not be allowed to copy: then the command is selected, to be copied by hand.
-    try {
-      await navigator.clipboard.writeText(find(from).textContent);
-      target.textContent = 'copied';
-      setTimeout(() => { target.textContent = 'copy'; }, 2000);
-    } catch {
-      getSelection().selectAllChildren(find(from));
-    }
-  });
-}
-
-function showHead() {
-  document.title = `${run.title}, seed ${run.seed}: ${run.verdict}`;
-  find('title').textContent = `${run.title}, seed ${run.seed}`;
-  find('title').title = run.story;
-  find('verdict').textContent = run.verdict;
-  find('verdict').className = run.verdict;
-  const differs = run.differs === undefined ? '' : `; the same as beside it until ${seconds(run.differs)}`;
-  find('summary').textContent = `${run.summary}${differs}`;
-  find('summary').title = find('summary').textContent.replaceAll('; ', '\n');
-  find('command').textContent = run.command;
-  find('command').title = run.identity;
-  for (const id of ['command', 'copy']) find(id).hidden = !run.command;
-  copies('copy', 'command');
-  copies('copy-part', 'part-command');
-  find('scenario').querySelector('pre').textContent = run.scenario;
-  for (const cells of run.tested) {
-    const row = find('tested').querySelector('table').insertRow();
-    cells.forEach((text) => { row.insertCell().textContent = text; });
-  }
-  find('open-tested').addEventListener('click', () => find('tested').showModal());
-  find('open-scenario').addEventListener('click', () => find('scenario').showModal());
-}
-
-document.body.classList.toggle('compared', Boolean(run.compared));
-showHead();
-showFilters();
-filter();
-showEvidence();
-showOpening();
-startExplanation();
-startPlots();
-listenToMouse();
-listenToMap();
-listenToKeys();
-listenToNeighbour();
-find('list').addEventListener('scroll', showRows);
-new ResizeObserver(() => { showMap(); showCurve(); redraw(); }).observe(stage);
-matchMedia('(prefers-color-scheme: dark)').addEventListener('change', () => { showMap(); showCurve(); redraw(); showLegends(); });

@@ -106,7 +106,15 @@ function labelBars(labels, { place, operations: shapes, states }) {
     if (up && paused && label) {
       painter.fill(roleColour(shape.state), Math.max(shape.x0, GUTTER) + 3, shape.lane.y + 7, painter.width(label) + 4, BAR - 4);
     }
-    write(label, shape, up && rank ? 'on-rank' : up ? 'muted' : 'down-ink');
+    write(label, shape, !up ? 'down-ink' : roles.get(role)?.sole ? 'on-sole' : 'ink');
+  }
+}
+
+/** Says below the bars of rivals what they share. */
+function labelRivalries(labels, { place, rivalries: shapes }) {
+  for (const { lane, x0, x1, rivalry } of shapes) {
+    const [left, right] = [Math.max(x0, GUTTER), Math.min(x1, place.width)];
+    if (right - left > 40) labels.write(describeRivalry(rivalry), left + 4, lane.y + BAR + 17, 'fault-ink', true);
   }
 }
 
@@ -116,40 +124,54 @@ function labelMarks(labels, { place, marks: shapes, messages: many }) {
   const words = shapes.filter(({ lane, mark }) => isTold(mark) && lane.height > 40);
   words.sort((a, b) => b.mark.told - a.mark.told || a.mark.often - b.mark.often || a.x0 - b.x0);
   for (const { lane, x0, mark } of words) {
-    const width = labels.painter.width(mark.text);
+    const text = gist(mark.text);
+    const width = labels.painter.width(text);
     if (width > 248 || x0 < GUTTER || x0 + width + 12 > place.width) continue;
     const y = lane.y + 5 + BAR + 11;
     if (!labels.take(x0, y, width + 12, 13)) continue;
-    labels.painter.text(mark.text, x0 + 1, y, mark.told ? 'ink' : 'muted', true);
+    labels.painter.text(text, x0 + 1, y, mark.told ? 'ink' : 'muted', true);
   }
 }
 
-/** Kinds of messages along their arrows. */
+/** Largest number of arrows that all get a label. Of more, only the accused ones do. */
+const LABELLED = 160;
+
+/** What messages are, at their arrows: first the accused ones, then those of clients. */
 function labelArrows(labels, { place, arrows }) {
-  if (arrows.length > 160) return;
+  const weight = ({ accused, one }) => accused * 2 + Boolean(operationOf(one));
+  const labelled = arrows.filter(({ accused }) => accused || arrows.length <= LABELLED);
+  labelled.sort((a, b) => weight(b) - weight(a)).forEach((arrow) => labelArrow(labels, place, arrow));
+}
+
+function labelArrow(labels, place, { one, x0, y0, x1, y1, gone, accused }) {
   const { painter } = labels;
   const { pen } = painter;
-  for (const { one, x0, y0, x1, y1, gone } of arrows) {
-    const text = run.kinds[messages.kind[one]].replaceAll('_', ' ');
-    const room = painter.width(text);
-    const angle = Math.atan2(y1 - y0, x1 - x0);
-    // In the gap beside the server's lane, where no bar covers it.
-    const atEnd = isClient(messages.from[one]);
-    const gap = Math.min(Math.abs(y1 - y0), place.gap);
-    const along = gap / 2 / Math.max(1, Math.abs(y1 - y0));
-    const share = atEnd ? 1 - along : along;
-    const [x, y] = [x0 + (x1 - x0) * share, y0 + (y1 - y0) * share];
-    const [steep, flat] = [Math.abs(Math.sin(angle)), Math.abs(Math.cos(angle))];
-    const [width, height] = [room * flat + 14 * steep, room * steep + 14 * flat];
-    if (room * steep + 10 > gap || x - width / 2 < GUTTER) continue;
-    // The text stands above its arrow.
-    const turned = Math.abs(angle) > Math.PI / 2 ? angle + Math.PI : angle;
-    const [middleX, middleY] = [x + 6 * Math.sin(turned), y - 6 * Math.cos(turned)];
-    if (!labels.take(middleX - width / 2, middleY, width, height)) continue;
-    pen.save();
-    pen.translate(x, y);
-    pen.rotate(turned);
-    painter.text(text, -room / 2, -6, gone ? 'lost' : kindColour(messages.kind[one]), true);
-    pen.restore();
+  const [from, to] = [messages.from[one], messages.to[one]];
+  const peer = !place.lanes[to] ? ` to ${run.nodes[to]}` : !place.lanes[from] ? ` from ${run.nodes[from]}` : '';
+  const text = labelOf(one) + peer;
+  const ink = gone || accused ? 'violation' : 'muted';
+  const room = painter.width(text);
+  const angle = Math.atan2(y1 - y0, x1 - x0);
+  // In the gap beside the server's lane, where no bar covers it.
+  const gap = Math.min(Math.abs(y1 - y0), place.gap);
+  const along = gap / 2 / Math.max(1, Math.abs(y1 - y0));
+  const share = isClient(from) ? 1 - along : along;
+  const [x, y] = [x0 + (x1 - x0) * share, y0 + (y1 - y0) * share];
+  const [steep, flat] = [Math.abs(Math.sin(angle)), Math.abs(Math.cos(angle))];
+  const [width, height] = [room * flat + 14 * steep, room * steep + 14 * flat];
+  if (x - width / 2 < GUTTER) return;
+  if (room * steep + 10 > gap) {
+    // A text that is too long to lie along its arrow stands level, if it is of a client's operation.
+    if (operationOf(one)) labels.write(text, isClient(from) ? x - room - 4 : x + 4, y, ink, true);
+    return;
   }
+  // The text stands above its arrow.
+  const turned = Math.abs(angle) > Math.PI / 2 ? angle + Math.PI : angle;
+  const [middleX, middleY] = [x + 6 * Math.sin(turned), y - 6 * Math.cos(turned)];
+  if (!labels.take(middleX - width / 2, middleY, width, height)) return;
+  pen.save();
+  pen.translate(x, y);
+  pen.rotate(turned);
+  painter.text(text, -room / 2, -6, ink, true);
+  pen.restore();
 }

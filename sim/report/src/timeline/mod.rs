@@ -31,19 +31,33 @@ const PAGE: &str = include_str!("page.html");
 const PAIR: &str = include_str!("pair.html");
 const STYLE: &str = include_str!("page.css");
 /// Scripts, in the order of their dependencies.
-const SCRIPTS: [&str; 12] = [
+const SCRIPTS: &[&str] = &[
     include_str!("model.js"),
+    include_str!("elements.js"),
+    include_str!("filter.js"),
+    include_str!("roles.js"),
     include_str!("traffic.js"),
     include_str!("scene.js"),
     include_str!("labels.js"),
     include_str!("canvas.js"),
     include_str!("overview.js"),
-    include_str!("page.js"),
-    include_str!("explanation.js"),
+    include_str!("window.js"),
+    include_str!("evidence.js"),
+    include_str!("lost.js"),
+    include_str!("notes.js"),
+    include_str!("log.js"),
+    include_str!("filter_controls.js"),
+    include_str!("state_tree.js"),
+    include_str!("step.js"),
+    include_str!("steps.js"),
+    include_str!("curve.js"),
     include_str!("plot_model.js"),
     include_str!("plot_canvas.js"),
     include_str!("plot_controls.js"),
+    include_str!("address.js"),
     include_str!("controls.js"),
+    include_str!("head.js"),
+    include_str!("start.js"),
 ];
 
 /// Runs a scenario, and makes a page that shows the part of the run around the violation or the faults.

@@ -1,6 +1,6 @@
 'use strict';
 
-// The run: what happened, in arrays that are quick to walk through, and what of it is asked for.
+// The run: what happened, in arrays that are quick to walk through, and the words for it.
 
 const run = JSON.parse(document.getElementById('run').textContent);
 
@@ -169,19 +169,6 @@ function leftOut(from, until) {
   return cut.filter((part) => part.until > part.from);
 }
 
-// What is asked for.
-
-const hidden = { nodes: new Set(), kinds: new Set() };
-let wanted = '';
-
-/** Whether a text says what is looked for: a key as a whole word, anything else anywhere. */
-function finder(word) {
-  if (!word) return () => true;
-  const escaped = word.replace(/[.*+?^${}()|[\]\\]/g, '\\$&');
-  const pattern = new RegExp(/^[a-z]+\d+$/.test(word) ? `\\b${escaped}\\b` : escaped.replaceAll(' ', '[ _]'), 'i');
-  return (text) => pattern.test(text);
-}
-
 /** The operation that a client had open at an instant. */
 function openAt(client, at) {
   const all = operationsOf[client];
@@ -189,40 +176,48 @@ function openAt(client, at) {
   return operation && at <= operation.until ? operation : null;
 }
 
-/** Decides anew what is shown. The name of a node stands for all that happens there. */
-function filter() {
-  const finds = finder(wanted);
-  const named = run.nodes.indexOf(wanted);
-  const says = run.texts.map(finds);
-  const seen = (node) => node === null || !hidden.nodes.has(node);
-  for (const operation of operations) {
-    operation.found = operation.node === named
-      || finds(`#${operation.id} ${operation.request} ${operation.answer ?? ''}`);
-    operation.shown = operation.found && seen(operation.node);
-  }
-  // What a client says and hears while it asks about a key is of that key, whether it names it or not.
-  const concerns = (node, at) => node === named || (isClient(node) && openAt(node, at)?.found);
-  const { count, from, to, kind, sent, shown, before } = messages;
-  for (let one = 0; one < count; one += 1) {
-    const [start, end, at] = [from[one], to[one], sent[one]];
-    const found = says[messages.says[one]] || concerns(start, at) || concerns(end, at);
-    shown[one] = found && !hidden.kinds.has(kind[one]) && seen(start) && seen(end) ? 1 : 0;
-    before[one + 1] = before[one] + shown[one];
-  }
-  marks.forEach((mark, place) => {
-    mark.shown = seen(mark.node) && (says[run.marks[place][3]] || mark.node === null || mark.node === named);
-  });
-  countTraffic();
+/** The operation of a client that a message is part of. */
+function operationOf(one) {
+  const client = isClient(messages.from[one]) ? messages.from[one] : messages.to[one];
+  return isClient(client) ? openAt(client, messages.sent[one]) : null;
 }
 
-/** What is wrong, as the chosen piece of evidence has it. */
-const charge = { operations: new Set(), nodes: new Set(), at: null, name: '' };
+/** All that is marked at a node at one instant. */
+const marksAt = (at, node) => [notesOf[node], ticksOf[node]].flatMap((all) => within(all, at, at));
+
+// Why it fails.
+
+/** The steps that the page has in full, each with the index of its node. */
+const steps = (run.explanation?.steps ?? []).map((step) => ({ ...step, place: run.nodes.indexOf(step.node), shown: true }));
+const accusedServer = run.explanation?.server ?? null;
+/** Acknowledged writes that are lost, in the order of their acknowledgement. */
+const lostWrites = run.explanation?.lost ?? [];
+for (const write of lostWrites) Object.assign(operationById.get(write.id) ?? {}, { outcome: 'lost-write', server: write.server });
+for (const [id, bytes] of run.explanation?.bytes ?? []) Object.assign(operationById.get(id) ?? {}, { bytes });
+
+/** What is wrong, as the chosen piece of evidence has it. Its `nodes` are marked, and those that are only `named` are not. */
+const charge = { operations: new Set(), nodes: new Set(), named: [], at: null, name: '' };
 
 // Words.
 
 const seconds = (at) => `${(at / 1e6).toFixed(6)}s`;
 
-const messageCount = (count) => `${count.toLocaleString('en')} message${count === 1 ? '' : 's'}`;
+const counted = (count, noun) => `${count.toLocaleString('en')} ${noun}${count === 1 ? '' : 's'}`;
+
+const messageCount = (count) => counted(count, 'message');
+
+/** A note for a narrow place: a line of a program's log goes without its time of day, and what stands before that. */
+const gist = (text) => text.replace(/^log: (.{0,40}?\d\d:\d\d:\d\d\S*\s+(?=\S))?/, '');
+
+/** A word or two for a message: its kind, or for the bytes of a program their beginning, as in `POST /v3/kv/put` or `SET k1`. */
+function labelOf(one) {
+  const kind = run.kinds[messages.kind[one]];
+  if (kind !== 'data') return kind.replaceAll('_', ' ');
+  const says = run.texts[messages.says[one]];
+  const words = says.replace(/^data (\d+B) .*|\(\d+B\)$|HTTP\/[\d.]+|\\[rn].*/gs, '$1').trim().split(/\s+/);
+  const label = words.slice(0, 2).join(' ') || says.trim();
+  return label.length > 24 ? `${label.slice(0, 23)}…` : label;
+}
 
 function span(micros) {
   if (micros >= 1e6) return `${+(micros / 1e6).toFixed(3)} s`;
@@ -243,9 +238,10 @@ function describeMessage(one) {
   return `${seconds(sent[one])}  ${names}\n${run.texts[says[one]]}\n${way}${describeSource(messages.source[one])}`;
 }
 
-function describeOperation({ id, node, from, until, request, answer }) {
+function describeOperation({ id, node, from, until, request, answer, outcome, server }) {
+  const lost = outcome === 'lost-write' ? `\nlost, although ${server ?? 'a server'} acknowledged it` : '';
   const end = answer ? `${seconds(until)}  ended after ${span(until - from)}: ${answer}` : 'never answered';
-  return `${seconds(from)}  ${run.nodes[node]} invokes #${id}\n${request}\n${end}`;
+  return `${seconds(from)}  ${run.nodes[node]} invokes #${id}\n${request}\n${end}${lost}`;
 }
 
 function describeState({ node, from, until, up, paused, role, rank }) {

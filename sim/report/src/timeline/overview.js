@@ -17,6 +17,8 @@ function showMap() {
   faults.forEach(({ from, until, row }) => {
     map.fill('fault-line', x(from), 1 + (row % 3) * 4, Math.max(3, x(until) - x(from)), 3);
   });
+  rivalries.forEach(({ from, until }) => map.fill('rivalry', x(from), 13, Math.max(2, x(until) - x(from)), 3));
+  lostWrites.forEach(({ at }) => map.fill('lost-write-line', x(at), height - 10, 1.5, 10));
   run.violations.forEach(({ at }) => map.fill('violation', Math.min(width - 3, x(at) - 1), 0, 3, height));
   charge.operations.forEach((id) => map.fill('violation', x(operationById.get(id).from) - 1, 0, 2, height));
 }

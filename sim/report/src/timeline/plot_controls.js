@@ -6,6 +6,7 @@ let plotSheet = null;
 let plotsWait = false;
 
 function redrawPlots() {
+  rememberView();
   if (plotsWait) return;
   plotsWait = true;
   requestAnimationFrame(() => { plotsWait = false; drawPlots(); });

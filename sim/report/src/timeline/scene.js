@@ -30,13 +30,15 @@ function layout(width, height, wantedScroll) {
     lanes[node] = { node, y, height: each };
     y += lanes[node].height;
   }
+  // The messages of a node that is seen alone go to one lane for all others.
+  const others = isAlone() ? { y: y + (servers.length ? 0 : 100), height: 26 } : null;
   const overflow = Math.max(0, y - height);
   const scroll = Math.min(overflow, Math.max(0, wantedScroll));
   nodes.forEach((node) => { lanes[node].y -= scroll; });
   // Which lanes are above what is seen, and which below.
   const sides = lanes.map((lane) => lane && Math.sign((lane.y >= height) - (lane.y + lane.height <= top)));
   const visible = lanes.filter((_, node) => sides[node] === 0);
-  return { width, height, top, lanes, sides, visible, gap: each - BAR, scroll, overflow };
+  return { width, height, top, lanes, others, sides, visible, gap: each - BAR, scroll, overflow };
 }
 
 /** Of too many shapes, lets through what can be told apart; the rest joins the shape before it in its lane. */
@@ -62,6 +64,7 @@ function compose(place, from, until) {
   const scene = { place, from, until, x, at: (px) => from + (px - GUTTER) / scale };
   scene.bands = composeBands(scene);
   scene.states = composeStates(scene);
+  scene.rivalries = composeRivalries(scene);
   scene.operations = composeOperations(scene);
   composeMessages(scene);
   composeMarks(scene);
@@ -114,7 +117,14 @@ function composeStates(scene) {
   return shapes;
 }
 
-const GRAVITY = { ok: 0, failed: 1, unknown: 2 };
+/** A frame around the bar of each server that shares a role which is meant for one. */
+function composeRivalries({ place, x, from, until }) {
+  const there = rivalries.filter((one) => one.until >= from && one.from <= until).slice(0, MOST.bands);
+  return there.flatMap((rivalry) => rivalry.nodes.filter((node) => place.sides[node] === 0)
+    .map((node) => ({ lane: place.lanes[node], x0: x(rivalry.from), x1: x(rivalry.until), rivalry })));
+}
+
+const GRAVITY = { ok: 0, failed: 1, unknown: 2, 'lost-write': 3 };
 
 function composeOperations(scene) {
   const { place, x } = scene;
@@ -160,7 +170,7 @@ function composeMessages(scene) {
   composeTraffic(scene, columns, isClose ? [] : there);
   if (!isClose) return;
   for (const one of there) {
-    const [start, end] = [place.lanes[messages.from[one]], place.lanes[messages.to[one]]];
+    const [start, end] = [messages.from[one], messages.to[one]].map((node) => place.lanes[node] ?? place.others);
     const down = end.y > start.y;
     const y0 = anchor(start, down);
     const y1 = anchor(end, !down);
@@ -176,11 +186,7 @@ function composeMessages(scene) {
 }
 
 /** Whether a message is part of an accused operation: then it says who is to be asked about it. */
-function isAccused(one) {
-  if (!charge.operations.size) return false;
-  const client = [messages.from[one], messages.to[one]].find(isClient);
-  return client !== undefined && charge.operations.has(openAt(client, messages.sent[one])?.id);
-}
+const isAccused = (one) => charge.operations.has(operationOf(one)?.id);
 
 /** Where a message leaves a lane's bar, or comes to it. */
 function anchor(lane, below) {
@@ -206,6 +212,15 @@ function composeMarks(scene) {
     else if (mark.often < before.mark.often) Object.assign(before, shape);
   }
   scene.marks.forEach((shape) => {
-    shape.tip = () => describeMark(shape.mark) + (shape.more ? `\nand ${shape.more} more beside it` : '');
+    shape.tip = () => describeMarks(shape);
   });
+}
+
+/** A mark with the others of its instant, which lie beneath it. */
+function describeMarks({ mark, more = 0 }) {
+  const all = marksAt(mark.at, mark.node).filter(({ shown, told }) => shown && told === mark.told);
+  const told = all.slice(0, 12);
+  const rest = Math.max(more + 1, all.length) - told.length;
+  const lines = told.map(({ text, source }) => text + describeSource(source));
+  return [`${seconds(mark.at)}  ${run.nodes[mark.node]}`, ...lines, ...(rest ? [`and ${rest} more beside it`] : [])].join('\n');
 }
