@@ -7,6 +7,7 @@ mod json;
 mod latency;
 mod operations;
 mod page;
+mod terms;
 mod timeline;
 
 use netsplit::plural::counted;

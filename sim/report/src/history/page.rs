@@ -7,7 +7,7 @@ use netsplit_checkers::{Anomaly, Figure};
 use netsplit_workloads::CheckReport;
 
 use super::operations::{Ending, Operations};
-use super::{Checked, Status, counts, cycle, duration, latency, shortened, text, timeline};
+use super::{Checked, Status, counts, cycle, duration, latency, shortened, terms, text, timeline};
 
 const STYLE: &str = include_str!("page.css");
 
@@ -132,7 +132,7 @@ fn anomaly(anomaly: &Anomaly, operations: &Operations<'_>) -> String {
     if !anomaly.cycle.is_empty() {
         html += &cycle::html(&anomaly.cycle, operations);
     }
-    html + &timeline::html(&anomaly.operations, operations)
+    html + &terms::html(anomaly) + &timeline::html(&anomaly.operations, operations)
 }
 
 /// Outcomes and latencies for each name of an operation.
