@@ -316,7 +316,9 @@ impl Testbed<'_> {
                 .map(|place| &cells[*place])
                 .zip(rows)
                 .zip(&figures);
-            let rows = rows.map(|((cell, row), runs)| Row::checked(cell, row, runs.clone()));
+            let rows = rows.map(|((cell, row), runs)| {
+                Row::checked(cell, row, runs.clone(), (&self.program, args.host))
+            });
             Experiment {
                 fixed: matrix.fixed.clone(),
                 slo: None,

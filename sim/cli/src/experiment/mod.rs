@@ -9,6 +9,7 @@ pub(crate) mod table;
 
 use netsplit_testbed::run::{Runnable, Summary, Verdict};
 use netsplit_testbed::scenario::Source;
+use netsplit_testbed::world::runtime::Backend;
 
 use netsplit_report::{tested, verdict};
 use netsplit_search::bench::slo::Slo;
@@ -33,6 +34,8 @@ pub(crate) struct Row {
     file: Source,
     mode: &'static str,
     varied: Vec<Setting>,
+    /// Operations a second that its clients should begin; none if the load has phases, or a search sets it.
+    offered: Option<u64>,
     /// Figures of each seed, and the same at the rate of a baseline.
     runs: Vec<Figures>,
     at_baseline: Vec<Figures>,
@@ -49,6 +52,25 @@ struct TestedRow {
     remarks: Vec<String>,
     counts: Vec<(String, String)>,
     members: Vec<(&'static str, serde_json::Value)>,
+    failure: Option<Failure>,
+}
+
+/// Why a row does not pass.
+struct Failure {
+    /// The violations of its first failing seed, or else the expectations that its runs have not met.
+    findings: Vec<String>,
+    /// That seed, and the command that replays it.
+    replay: Option<(u64, String)>,
+}
+
+impl Failure {
+    fn of(summary: &Summary, command: impl Fn(u64) -> String) -> Option<Failure> {
+        let first = summary.first_failing.as_ref();
+        (summary.verdict != Verdict::Holds).then(|| Failure {
+            findings: first.map_or(&summary.why, |(_, findings)| findings).clone(),
+            replay: first.map(|(seed, _)| (*seed, command(*seed))),
+        })
+    }
 }
 
 /// What a command has found beside the figures.
@@ -73,6 +95,7 @@ impl Row {
             file: cell.file.clone(),
             mode,
             varied: cell.varied.clone(),
+            offered: None,
             runs,
             at_baseline: Vec::new(),
             outcome,
@@ -81,11 +104,12 @@ impl Row {
         }
     }
 
-    /// Row of `run`.
+    /// Row of `run`, which has used this program and backend.
     pub(crate) fn checked(
         cell: &Cell,
         (scenario, summary): &(&dyn Runnable, Summary),
         runs: Vec<Figures>,
+        (program, backend): (&str, Backend),
     ) -> Row {
         let outcome = Outcome::Checked(summary.verdict, verdict::word(summary));
         let notes = summary
@@ -100,9 +124,13 @@ impl Row {
                 .collect(),
             counts: tested::counts(&summary.tested),
             members: tested::members(summary),
+            failure: Failure::of(summary, |seed| {
+                verdict::command(program, scenario.source(), seed, backend)
+            }),
         };
         Row {
             tested: Some(tested),
+            offered: Some(scenario.rate()).filter(|rate| *rate > 0),
             ..Row::new(cell, *scenario, runs, outcome)
         }
     }

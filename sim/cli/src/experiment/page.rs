@@ -28,12 +28,17 @@ const MOST_LINES: usize = 6;
 /// Ratio of the largest value to the smallest from which an axis is logarithmic.
 const WIDE: f64 = 20.0;
 
+const OFFER: &str = "clients begin at most the offered operations, so an ok/s near that rate is the load, and not the capacity; \
+`bench` searches for the capacity";
+
 const STYLE: &str = "body { font: 15px/1.5 system-ui, sans-serif; color: #1c2128; background: #fff; max-width: 1400px; \
 margin: 2em auto; padding: 0 1em } h1 { font-size: 1.4em } svg { max-width: 100%; height: auto } div { overflow-x: auto } \
 table { border-collapse: collapse; font-size: 14px; font-variant-numeric: tabular-nums } \
 th, td { padding: .25em .6em; text-align: left; vertical-align: top; border-bottom: 1px solid #d8dee4 } \
 th { border-bottom: 2px solid #57606a } .number { text-align: right } li { color: #57606a } \
-.remark { padding: .4em .8em; border-left: 4px solid #d39e2a; background: #fdf5e2 }";
+.remark { padding: .4em .8em; border-left: 4px solid #d39e2a; background: #fdf5e2 } \
+.failure { margin: 1em 0; padding: .4em .8em; border-left: 4px solid #b3243b; background: #fdf1f2 } \
+pre { margin: .4em 0; white-space: pre-wrap; overflow-wrap: anywhere } details { margin: .4em 0 }";
 
 pub(crate) fn html(experiment: &Experiment) -> String {
     let what = match experiment.is_search() {
@@ -54,7 +59,9 @@ pub(crate) fn html(experiment: &Experiment) -> String {
          <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
          <title>{title}</title>\n<style>{STYLE}</style>\n<h1>{title}</h1>\n"
     );
-    page += &table_of(&table::columns(experiment));
+    page += &provenance(experiment);
+    page += &table_of(&columns(experiment));
+    page += &failures(experiment);
     if let costs @ [_, ..] = &table::cost_columns(experiment)[..] {
         page += &format!(
             "<p>For each write, at a light load:</p>\n{}",
@@ -65,15 +72,56 @@ pub(crate) fn html(experiment: &Experiment) -> String {
     let fixed = experiment.fixed.iter();
     let fixed = fixed.map(|it| format!("with {}", it.argument()));
     let always = ["all times are virtual; p50 and p99 without another word are latencies".into()];
-    for note in fixed.chain(table::notes(experiment)).chain(always) {
+    let has_offer = experiment.rows.iter().any(|row| row.offered.is_some());
+    let offer = has_offer.then(|| OFFER.to_owned());
+    for note in fixed
+        .chain(offer)
+        .chain(table::notes(experiment))
+        .chain(always)
+    {
         let _ = writeln!(page, "<li>{}</li>", escaped(&note));
     }
-    page + "</ul>\n"
-        + &tested(experiment)
-        + &plots(experiment)
-        + &curves(experiment)
-        + &provenance(experiment)
-        + "</html>\n"
+    page + "</ul>\n" + &tested(experiment) + &plots(experiment) + &curves(experiment) + "</html>\n"
+}
+
+/// The columns of the terminal's table, with the offered rate before the first figure.
+fn columns(experiment: &Experiment) -> Vec<table::Column> {
+    let mut columns = table::columns(experiment);
+    let rates = experiment.rows.iter().map(|row| row.offered);
+    if rates.clone().any(|rate| rate.is_some()) {
+        let rates = rates.map(|rate| rate.map_or("-".to_owned(), |rate| rate.to_string()));
+        let offered = table::Column {
+            cells: ["offered/s".to_owned()].into_iter().chain(rates).collect(),
+            is_number: true,
+        };
+        let first = columns.iter().position(|column| column.is_number);
+        columns.insert(first.unwrap_or(columns.len()), offered);
+    }
+    columns
+}
+
+/// For each row that does not pass: what is wrong, under which seed, and the command that replays it.
+fn failures(experiment: &Experiment) -> String {
+    let mut html = String::new();
+    for row in &experiment.rows {
+        let Some(failure) = row.tested.as_ref().and_then(|it| it.failure.as_ref()) else {
+            continue;
+        };
+        let (seed, command) = match &failure.replay {
+            Some((seed, command)) => (
+                format!(", seed {seed}"),
+                format!("<code>{}</code>", escaped(command)),
+            ),
+            None => Default::default(),
+        };
+        let _ = writeln!(
+            html,
+            "<section class=\"failure\"><b>{}{seed}</b><pre>{}</pre>{command}</section>",
+            escaped(&row.label()),
+            escaped(&failure.findings.join("\n"))
+        );
+    }
+    html
 }
 
 fn table_of(columns: &[table::Column]) -> String {
@@ -145,7 +193,7 @@ fn curves(experiment: &Experiment) -> String {
 /// The command, the build and the files, so that a reader can measure again.
 fn provenance(experiment: &Experiment) -> String {
     let mut html = format!(
-        "<h2>Made by</h2>\n<pre>{}</pre>\n",
+        "<pre id=\"command\">{}</pre>\n",
         escaped(&crate::cli::command_line())
     );
     let mut shown = Vec::new();
