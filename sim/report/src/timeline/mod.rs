@@ -14,7 +14,7 @@ mod scatter;
 mod size;
 
 use netsplit::{Time, Violation};
-use netsplit_testbed::run::{Run, Runnable, Verdict};
+use netsplit_testbed::run::{Measures, Run, RunOptions, Runnable, Verdict};
 use netsplit_testbed::world::FaultRecord;
 use netsplit_testbed::world::runtime::Backend;
 use serde::Serialize;
@@ -97,8 +97,8 @@ pub fn with_curve(
     (run, page)
 }
 
-/// Makes a page of the run that `work` makes on this thread, and that `run` finds in its result. The page has no plots, since they
-/// would take a second run.
+/// Makes a page of the run that `work` makes on this thread, and that `run` finds in its result. The page has plots only if that
+/// run has measured its performance.
 pub fn of_work<T, E>(
     scenario: &dyn Runnable,
     program: &str,
@@ -110,7 +110,7 @@ pub fn of_work<T, E>(
     let run = run(&result);
     let subject = Subject::of(run, &recording, run.ended, TimeRange::default());
     recording.fit(&subject, scenario.nodes().len());
-    let page = page(&Shown::with_plots(scenario, run, program, &recording, None));
+    let page = page(&Shown::of(scenario, run, program, &recording));
     Ok((result, page))
 }
 
@@ -155,11 +155,14 @@ pub fn beside(
     (run, PAIR.replace("{pages}", &json(&pages)))
 }
 
+/// Makes a run, with its events for the timeline and its performance for the plots.
 fn record(scenario: &dyn Runnable, seed: u64) -> (Run, Recording) {
-    let probe = steps::with_sources(scenario);
-    events::record(&names(scenario), || {
-        on_fresh_thread(|| scenario.run_probed(seed, Backend::Inline, &probe))
-    })
+    let measured_run = || {
+        let mut options = RunOptions::on(Backend::Inline).measuring(Measures::Performance);
+        options.probe = Some(steps::with_sources(scenario));
+        scenario.run_with(seed, options)
+    };
+    events::record(&names(scenario), || on_fresh_thread(measured_run))
 }
 
 fn names(scenario: &dyn Runnable) -> Vec<String> {
@@ -194,6 +197,8 @@ struct Shown<'a> {
     command: Option<String>,
     /// Command that makes a page of another part.
     page_command: String,
+    /// Command that replays the run, to which any flags can be added.
+    replay_command: String,
     identity: String,
     verdict: &'static str,
     violations: Vec<Broken<'a>>,
@@ -256,18 +261,9 @@ impl<'a> Shown<'a> {
         program: &str,
         recording: &'a Recording,
     ) -> Shown<'a> {
-        let plots = Plots::measure(scenario, run);
-        Shown::with_plots(scenario, run, program, recording, plots)
-    }
-
-    fn with_plots(
-        scenario: &'a dyn Runnable,
-        run: &'a Run,
-        program: &str,
-        recording: &'a Recording,
-        plots: Option<Plots>,
-    ) -> Shown<'a> {
+        let plots = run.performance.as_deref().map(Plots::of);
         let source = scenario.source();
+        let page_command = verdict::page_command(program, source, run.seed);
         let has_subject = !run.violations.is_empty() || recording.chosen.is_some();
         Shown {
             title: verdict::title(source),
@@ -281,7 +277,10 @@ impl<'a> Shown<'a> {
                 run.seed,
                 Backend::Default,
             )),
-            page_command: verdict::page_command(program, source, run.seed),
+            replay_command: page_command
+                .trim_end_matches(" --html part.html")
+                .to_owned(),
+            page_command,
             identity: verdict::identity(source),
             verdict: match run.verdict() {
                 Verdict::Holds => "pass",

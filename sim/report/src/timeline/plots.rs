@@ -4,8 +4,6 @@ use std::collections::BTreeMap;
 
 use netsplit::{Outcome, Time};
 use netsplit_testbed::performance::{AckedWrite, Performance, TimedOperation};
-use netsplit_testbed::run::{Run, Runnable};
-use netsplit_testbed::world::runtime::Backend;
 use serde::Serialize;
 
 use super::outline::Grid;
@@ -42,16 +40,7 @@ struct Replication {
 }
 
 impl Plots {
-    /// Repeats a run with the meter, which a recorded run lacks. Returns nothing if the repetition is another run, as it is with
-    /// code that is not deterministic.
-    pub(super) fn measure(scenario: &dyn Runnable, run: &Run) -> Option<Plots> {
-        let (repeated, performance) =
-            scenario.run_and_measure_performance(run.seed, Backend::Plain);
-        let performance = performance.filter(|_| repeated.digest == run.digest)?;
-        Some(Plots::of(&performance))
-    }
-
-    fn of(performance: &Performance) -> Plots {
+    pub(super) fn of(performance: &Performance) -> Plots {
         let grid = round_grid(micros(performance.ended));
         let operations = &performance.operations;
         let ended_as = |outcome: Outcome<()>| {
