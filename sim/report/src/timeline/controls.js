@@ -189,6 +189,8 @@ function listenToNeighbour() {
     if (source === parent && typeof data?.address === 'string') restoreView(data.address);
     if (source !== parent || !Number.isFinite(data?.from) || !Number.isFinite(data?.until)) return;
     view.follows = true;
+    // The lanes of both are level if the passing run leaves the room of the other's evidence.
+    if (!run.violations.length) find('evidence').style.height = `${data.evidence}px`;
     view.scroll = data.scroll;
     show(data.from, data.until);
     followPlots(data.plots);

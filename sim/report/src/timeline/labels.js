@@ -70,7 +70,7 @@ function labelAccused(labels, { place, operations: shapes }) {
   const { painter } = labels;
   for (const { lane, x0, x1, operation } of shapes.filter(({ accused }) => accused)) {
     if (x1 < GUTTER || x0 > place.width) continue;
-    const text = `${tellOperation(operation)}  (#${operation.id})`;
+    const text = `${painter.fit(tellOperation(operation), 320)}  (#${operation.id})`;
     const [left, width, y] = [Math.max(x0, GUTTER), painter.width(text) + 8, lane.y + 5 + BAR / 2];
     if (Math.min(x1, place.width) - left >= width + 4) {
       labels.write(text, left + 5, y + 0.5, 'violation');
@@ -114,7 +114,7 @@ function labelBars(labels, { place, operations: shapes, states }) {
 function labelRivalries(labels, { place, rivalries: shapes }) {
   for (const { lane, x0, x1, rivalry } of shapes) {
     const [left, right] = [Math.max(x0, GUTTER), Math.min(x1, place.width)];
-    if (right - left > 40) labels.write(describeRivalry(rivalry), left + 4, lane.y + BAR + 17, 'fault-ink', true);
+    if (right - left > 40) labels.write(describeRivalry(rivalry), left + 4, lane.y + BAR + 17, 'ink', true);
   }
 }
 

@@ -20,6 +20,8 @@ function nest(text) {
 const changedPaths = (changes) => [...changes.matchAll(/^\s*([a-z_][\w.]*)/gm)].map((match) => match[1].split('.'));
 
 function makeBranches(branches, paths) {
+  // The only content of a variant, as in `Leader(LeaderState { .. })`, has no name in a path.
+  if (branches.length === 1 && paths.length && !/^\w+:/.test(branches[0].text)) return [makeBranch(branches[0], paths, true)];
   const parts = branches.map((branch) => {
     const field = branch.text.match(/^(\w+):/)?.[1];
     return { branch, inner: paths.filter(([first]) => field && first === field).map((path) => path.slice(1)) };

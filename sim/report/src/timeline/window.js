@@ -50,7 +50,8 @@ function show(from, until) {
 /** A run that stands beside another shows the same of it. */
 function tellNeighbour() {
   if (parent === window || view.follows) return;
-  parent.postMessage({ from: view.from, until: view.until, scroll: view.scroll, plots: plotView }, '*');
+  const evidence = find('evidence').offsetHeight;
+  parent.postMessage({ from: view.from, until: view.until, scroll: view.scroll, plots: plotView, evidence }, '*');
 }
 
 function zoom(by, around = (view.from + view.until) / 2) {
