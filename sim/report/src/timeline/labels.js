@@ -162,7 +162,7 @@ function labelArrow(labels, place, { one, x0, y0, x1, y1, gone, accused }) {
   if (x - width / 2 < GUTTER) return;
   if (room * steep + 10 > gap) {
     // A text that is too long to lie along its arrow stands level, if it is of a client's operation.
-    if (operationOf(one)) labels.write(text, isClient(from) ? x - room - 4 : x + 4, y, ink, true);
+    if (operationOf(one)) labels.write(text, isClient(from) ? Math.max(GUTTER, x - room - 4) : x + 4, y, ink, true);
     return;
   }
   // The text stands above its arrow.

@@ -135,7 +135,7 @@ function composeOperations(scene) {
     const lane = place.lanes[operation.node];
     const accused = charge.operations.has(operation.id);
     const x0 = x(operation.from);
-    const x1 = Math.max(x0 + (accused ? 3 : 1), x(operation.until));
+    const x1 = Math.max(x0 + (accused || operation.outcome === 'lost-write' ? 3 : 1), x(operation.until));
     const shape = { lane, x0, x1, operation, accused, outcome: operation.outcome, tip: () => describeOperation(operation) };
     const before = accused ? null : joins(lane, x0, x1, shape);
     if (before && !before.accused) {
