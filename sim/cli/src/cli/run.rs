@@ -311,12 +311,8 @@ impl Testbed<'_> {
             (checked, interruption) = repeated.unwrap_or((checked, Some(NOT_REPEATED.to_owned())));
         }
         let experiment = |rows: &[(&dyn Runnable, Summary)]| {
-            let rows = places
-                .iter()
-                .map(|place| &cells[*place])
-                .zip(rows)
-                .zip(&figures);
-            let rows = rows.map(|((cell, row), runs)| {
+            let cells = places.iter().map(|place| &cells[*place]);
+            let rows = cells.zip(rows).zip(&figures).map(|((cell, row), runs)| {
                 Row::checked(cell, row, runs.clone(), (&self.program, args.host))
             });
             Experiment {
