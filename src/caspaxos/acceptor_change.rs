@@ -476,6 +476,7 @@ impl Server {
 }
 
 /// Responds to an operator.
+#[track_caller]
 fn respond(id: ChangeId, error: Option<ChangeError>, out: &mut Outbox<CasPaxos>) {
     let ChangeId { by, life, seq } = id;
     out.send(by, Message::AdminResponse { life, seq, error });

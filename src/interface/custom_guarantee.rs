@@ -256,7 +256,11 @@ impl Judgement {
     /// The guarantee holds for this number of judged operations.
     pub fn holds(judged: u64) -> Judgement {
         let verdict = Verdict::Holds;
-        Judgement { verdict, judged, lost: Vec::new() }
+        Judgement {
+            verdict,
+            judged,
+            lost: Vec::new(),
+        }
     }
 
     /// The guarantee is violated, as these operations show.
@@ -269,12 +273,20 @@ impl Judgement {
             evidence: evidence.into(),
             operations: operations.into_iter().collect(),
         };
-        Judgement { verdict, judged, lost: Vec::new() }
+        Judgement {
+            verdict,
+            judged,
+            lost: Vec::new(),
+        }
     }
 
     /// The checker cannot tell.
     pub fn unknown(judged: u64, why: impl Into<String>) -> Judgement {
         let verdict = Verdict::Unknown(why.into());
-        Judgement { verdict, judged, lost: Vec::new() }
+        Judgement {
+            verdict,
+            judged,
+            lost: Vec::new(),
+        }
     }
 }

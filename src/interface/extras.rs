@@ -3,7 +3,9 @@
 use crate::bench_profile::ClusterSize;
 use crate::generator::Theme;
 use crate::mode::{Action, Conditions, Mode, NodeClass};
-use crate::{Host, Outbox, BenchProfile, Config, NodeId, RealBug, kv};
+use crate::{BenchProfile, Config, Host, NodeId, Outbox, RealBug, kv};
+
+type DiskText<M> = fn(&Outbox<M>, NodeId, Host) -> String;
 
 /// The further declarations of a mode, for [`Mode::EXTRAS`]. A mode names those that it needs:
 ///
@@ -59,7 +61,7 @@ pub struct Extras<M: Mode> {
     /// the scenario names their roles.
     pub hosts_programs: bool,
     /// What `--state` shows in place of the records of a server, whose machine has this history.
-    pub disk_text: Option<fn(&Outbox<M>, NodeId, Host) -> String>,
+    pub disk_text: Option<DiskText<M>>,
     /// Whether its processes have sockets as on Linux. The streams of one that is killed then end in order as a rule, and TCP gives up
     /// a stream whose segments do not arrive.
     pub has_kernel: bool,

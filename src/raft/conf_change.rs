@@ -252,6 +252,7 @@ impl VotersRequest {
 }
 
 /// Responds to an operator's request: done, or refused with an error.
+#[track_caller]
 pub(super) fn respond(
     (client, life, seq): Requester,
     committed: Position,

@@ -382,6 +382,7 @@ impl Server {
     /// Responds to a client. This waits for no flush: a majority has every committed entry on disk, whatever this server has not
     /// flushed yet.
     #[inline(always)]
+    #[track_caller]
     pub(super) fn respond(&self, applied: Applied, out: &mut Outbox<Raft>) {
         let (Session { client, life }, seq) = (applied.session, applied.seq);
         let message = match applied.result {

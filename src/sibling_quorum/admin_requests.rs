@@ -150,6 +150,7 @@ impl GroupController {
         }
     }
 
+    #[track_caller]
     pub(super) fn respond(
         &self,
         to: NodeId,

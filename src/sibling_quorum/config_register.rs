@@ -257,6 +257,7 @@ impl GroupController {
         self.send(to, Payload::Config(Box::new(self.known.clone())), out);
     }
 
+    #[track_caller]
     pub(super) fn send(&self, to: NodeId, payload: Payload, out: &mut Outbox<SiblingQuorum>) {
         let group = self.group;
         out.send(to, Message { group, payload });

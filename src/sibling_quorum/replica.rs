@@ -278,12 +278,14 @@ impl Replica {
         }
     }
 
+    #[track_caller]
     pub(super) fn send(&self, to: NodeId, payload: Payload, out: &mut Outbox<SiblingQuorum>) {
         let group = self.group;
         out.send(to, Message { group, payload });
     }
 
     /// Sends a message that waits for no flush. The caller says why that is safe.
+    #[track_caller]
     pub(super) fn send_unflushed(
         &self,
         to: NodeId,
@@ -295,6 +297,7 @@ impl Replica {
     }
 
     /// Sends a message to the controllers of all locations. It waits for no flush, since it promises nothing.
+    #[track_caller]
     fn send_to_controllers(&self, payload: impl Fn() -> Payload, out: &mut Outbox<SiblingQuorum>) {
         let servers = self.config.servers.iter().copied();
         for controller in servers.filter(|id| is_controller(*id)) {

@@ -263,6 +263,7 @@ impl AppServer {
         }
     }
 
+    #[track_caller]
     fn reply(&self, connection: ConnectionId, reply: Reply, out: &mut Outbox<StickySession>) {
         out.send(connection.client(), Message::Downstream(connection, reply));
     }

@@ -263,6 +263,7 @@ impl Database {
         }
     }
 
+    #[track_caller]
     fn reply(
         &mut self,
         now: Now,

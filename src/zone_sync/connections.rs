@@ -203,6 +203,7 @@ impl Node {
     }
 
     /// Replies to a peer on the stream that it opened, as soon as there is credit.
+    #[track_caller]
     pub(super) fn reply(&mut self, id: NodeId, frame: EncodedFrame, out: &mut Outbox<ZoneSync>) {
         let peer = self.peers.get_mut(&id);
         let Some(incoming) = peer.and_then(Peer::incoming_mut) else {

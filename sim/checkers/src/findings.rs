@@ -133,7 +133,12 @@ impl Findings {
     }
 
     /// The same for an occurrence that has lost the write with this index.
-    pub fn report_loss(&mut self, name: &'static str, write: usize, example: impl FnOnce() -> (String, Vec<usize>)) {
+    pub fn report_loss(
+        &mut self,
+        name: &'static str,
+        write: usize,
+        example: impl FnOnce() -> (String, Vec<usize>),
+    ) {
         self.report(name, example);
         let anomaly = self.anomalies.iter_mut().find(|it| it.name == name);
         anomaly.into_iter().for_each(|it| it.lost.push(write));

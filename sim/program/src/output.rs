@@ -106,7 +106,11 @@ pub(crate) fn trace_bytes(is_sent: bool, peer: NodeId, bytes: &[u8]) {
     if enabled!(target: "bytes", Level::TRACE)
         && let Some((_, node)) = current_step::get().filter(|it| it.1.is_client())
     {
-        let rest = if bytes.len() > TRACED_BYTES { "..." } else { "" };
+        let rest = if bytes.len() > TRACED_BYTES {
+            "..."
+        } else {
+            ""
+        };
         let shown = bytes[..bytes.len().min(TRACED_BYTES)].escape_ascii();
         let text = shown.to_string().replace("\\\"", "\"");
         trace!(target: "bytes", %node, %peer, is_sent, "{text}{rest}");

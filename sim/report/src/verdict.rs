@@ -261,12 +261,17 @@ pub fn command(program: &str, source: &Source, seed: u64, backend: Backend) -> S
 
 /// The command that makes a page of the run, to which `--from` and `--until` can be added.
 pub fn page_command(program: &str, source: &Source, seed: u64) -> String {
+    open_command(program, source, seed) + " --html part.html"
+}
+
+/// The command that replays a run, to which any flags can be added.
+pub fn open_command(program: &str, source: &Source, seed: u64) -> String {
     let program = match program.contains("{}") {
         true => &format!("sh -c '{}' -", invocation(program, "$*")),
         false => program,
     };
     format!(
-        "{program} replay {} --seed {seed} --html part.html",
+        "{program} replay {} --seed {seed}",
         file_and_options(source)
     )
 }

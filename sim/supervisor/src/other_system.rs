@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use crate::{
-    Arrival, Clock, CommandId, ConnectionId, Departure, Directory, DiskAccess, DiskFault, Ending, FileEvent, FileState,
-    Harm, Identity, Pace, Report, Start, StartError, SyncId,
+    Arrival, Clock, CommandId, ConnectionId, Departure, Directory, DiskAccess, DiskFault, Ending,
+    FileEvent, FileState, Harm, Identity, Pace, Report, Start, StartError, SyncId,
 };
 
 /// Methods of a type that has no values.

@@ -69,11 +69,7 @@ fn guest_cannot_tell_a_visit() {
     ] {
         for seed in 0..3 {
             let [plain, visited] = [true, false].map(|it| finish(start(behaviour, seed, it)));
-            assert_eq!(
-                plain.2, "exited with code 0",
-                "{behaviour}: {}",
-                plain.0
-            );
+            assert_eq!(plain.2, "exited with code 0", "{behaviour}: {}", plain.0);
             assert_eq!(plain, visited, "{behaviour}, seed {seed}");
         }
     }

@@ -112,6 +112,7 @@ impl Admin {
     }
 }
 
+#[track_caller]
 fn respond((operator, life, seq): RequestId, response: Response, out: &mut Outbox<Ravel>) {
     out.send(
         operator,

@@ -146,9 +146,12 @@ fn check_crashes(calls: &[Call], server: NodeId, crashes: &[Time]) -> Findings {
         };
         if let Some((write, read)) = lost.last().filter(|_| !reads.any(is_back)) {
             let writes = acknowledged(lost.len());
-            return losing(&lost, format!(
-                "{writes} lost in the crash of {server} at {crash}: {write}, but the next read was {read}"
-            ));
+            return losing(
+                &lost,
+                format!(
+                    "{writes} lost in the crash of {server} at {crash}: {write}, but the next read was {read}"
+                ),
+            );
         }
     }
     Findings::default()

@@ -172,7 +172,11 @@ impl Declared {
     }
 
     /// Whether a run that goes on has kept the guarantee so far; `None` if the checker cannot tell. A bound in time is judged only at the end.
-    pub fn holds_so_far(&self, histories: &mut CheckerHistories<'_>, faults: &FaultLog) -> Option<bool> {
+    pub fn holds_so_far(
+        &self,
+        histories: &mut CheckerHistories<'_>,
+        faults: &FaultLog,
+    ) -> Option<bool> {
         let is_timed = matches!(self.profile.operations, CheckedOperations::ResponseTimes(_));
         match is_timed || self.profile.fault_free_time > Span::ZERO {
             true => Some(true),

@@ -381,7 +381,10 @@ fn make_runs<'a>(
     let explained = Mutex::new(BTreeSet::new());
     let run = |(place, seed): netsplit_search::Job| {
         let scenario = &*scenarios[place];
-        let (measures, is_failure) = (measures(scenario, seed), scenario.violated().is_empty() || args.seeds().is_some());
+        let (measures, is_failure) = (
+            measures(scenario, seed),
+            scenario.violated().is_empty() || args.seeds().is_some(),
+        );
         let is_explained = |_: &Run| {
             let explained = &mut *lock(&explained);
             is_failure && explained.len() < EXPLAINED && explained.insert(place)
@@ -389,7 +392,8 @@ fn make_runs<'a>(
         let options = RunOptions::on(backend).measuring(measures);
         let (mut run, _) = witness::run(scenario, seed, options, is_explained);
         let performance = run.performance.take();
-        let figures = (measures == Measures::Performance).then(|| Figures::of_run(&run, performance.as_deref()));
+        let figures = (measures == Measures::Performance)
+            .then(|| Figures::of_run(&run, performance.as_deref()));
         (run, figures)
     };
     let make = |job: usize| (jobs[job].0, netsplit_search::timed(|| run(jobs[job])));

@@ -318,7 +318,10 @@ impl Testbed<'_> {
         shrinker.events = limits.events_or(first.usual_budget());
         let before = size(&first);
         if modes::read(self.modes, source)?.program().is_some() {
-            let (each, runs) = (watch.elapsed().as_secs_f32(), shrinker.events / first.run.cost.max(1));
+            let (each, runs) = (
+                watch.elapsed().as_secs_f32(),
+                shrinker.events / first.run.cost.max(1),
+            );
             let bound = limits.time.map_or_else(
                 || format!("the budget pays for {runs} such runs, or more shorter ones"),
                 |time| format!("no further one begins after {} s", time.as_secs()),

@@ -38,14 +38,23 @@ fn describe(file: &str, loss: &Loss) -> (String, Option<u64>) {
         Unsynced::Failed => "a sync of it had failed",
     };
     match loss {
-        Loss::Name(size, why) => (format!("loses `{file}`{}: {}", sized(size), of_name(why)), None),
+        Loss::Name(size, why) => (
+            format!("loses `{file}`{}: {}", sized(size), of_name(why)),
+            None,
+        ),
         Loss::Rename(former, why) => {
             let (former, why) = (shown(former), of_name(why));
-            (format!("loses the rename of `{former}` to `{file}`: {why}"), None)
+            (
+                format!("loses the rename of `{former}` to `{file}`: {why}"),
+                None,
+            )
         }
         Loss::Removal(size) => {
             let why = "the change of its directory had not reached the disk";
-            (format!("has the former `{file}`{} again: {why}", sized(size)), None)
+            (
+                format!("has the former `{file}`{} again: {why}", sized(size)),
+                None,
+            )
         }
         Loss::Length([seen, kept], why) => {
             let what = match seen.checked_sub(*kept) {
@@ -57,7 +66,10 @@ fn describe(file: &str, loss: &Loss) -> (String, Option<u64>) {
         }
         Loss::Bytes(first, count, why) => {
             let why = of_bytes(why);
-            (format!("loses {count} B within `{file}`, from byte {first} on: {why}"), Some(*first))
+            (
+                format!("loses {count} B within `{file}`, from byte {first} on: {why}"),
+                Some(*first),
+            )
         }
     }
 }
@@ -84,16 +96,30 @@ pub(super) fn trace(event: &FileEvent) {
             trace!(target: "world", %at, %node, part = "disk", wrote = true, file, former, "renames {former} to {file}");
         }
         FileEvent::Write(path, bytes) => of_bytes(path, bytes.start, bytes.end, &|file| {
-            format!("writes {} B to {file} at {}", bytes.end - bytes.start, bytes.start)
+            format!(
+                "writes {} B to {file} at {}",
+                bytes.end - bytes.start,
+                bytes.start
+            )
         }),
         FileEvent::Punch(path, bytes) => of_bytes(path, bytes.start, bytes.end, &|file| {
-            format!("clears {} B of {file} at {}", bytes.end - bytes.start, bytes.start)
+            format!(
+                "clears {} B of {file} at {}",
+                bytes.end - bytes.start,
+                bytes.start
+            )
         }),
         FileEvent::Resize(path, size) => {
-            of_bytes(path, *size, u64::MAX, &|file| format!("resizes {file} to {size} B"));
+            of_bytes(path, *size, u64::MAX, &|file| {
+                format!("resizes {file} to {size} B")
+            });
         }
-        FileEvent::Sync(path) => trace!(target: "world", %at, %node, part = "disk", "syncs {}", shown(path)),
-        FileEvent::WriteBack => trace!(target: "world", %at, %node, part = "disk", "the kernel writes back"),
+        FileEvent::Sync(path) => {
+            trace!(target: "world", %at, %node, part = "disk", "syncs {}", shown(path))
+        }
+        FileEvent::WriteBack => {
+            trace!(target: "world", %at, %node, part = "disk", "the kernel writes back")
+        }
         FileEvent::Loss(path, loss) => {
             let file = shown(path);
             let (text, offset) = describe(&file, loss);
@@ -115,7 +141,8 @@ pub(super) fn trace_end(files: &[String], result: &str) {
 
 /// A table of files. Without power, only what the disk has counts.
 pub(super) fn table(mut files: Vec<FileState>, has_power: bool) -> String {
-    let is_synced = |it: &FileState| it.size == it.durable_size && !it.is_replaced && it.changed_bytes == 0;
+    let is_synced =
+        |it: &FileState| it.size == it.durable_size && !it.is_replaced && it.changed_bytes == 0;
     let mut text = match has_power {
         true => "files:".to_owned(),
         false => "The power has failed. The next start finds what is durable, and perhaps a part of the rest:".to_owned(),
@@ -128,13 +155,19 @@ pub(super) fn table(mut files: Vec<FileState>, has_power: bool) -> String {
         let remark = match (file.size, file.durable_size, file.changed_bytes) {
             (None, ..) => ": removed, but its directory is not synced".to_owned(),
             (_, None, _) => ": its directory is not synced".to_owned(),
-            _ if file.is_replaced => ": the disk has an earlier file, since its directory is not synced".to_owned(),
+            _ if file.is_replaced => {
+                ": the disk has an earlier file, since its directory is not synced".to_owned()
+            }
             (.., changed @ 1..) => format!(": {changed} B that were written over are not synced"),
             _ if is_synced(file) => String::new(),
             _ => ": not synced".to_owned(),
         };
         let (durable, volatile) = (size(file.durable_size), size(file.size));
-        let _ = write!(text, "\n  {durable:>12}  {volatile:>12}  {}{remark}", shown(&file.path));
+        let _ = write!(
+            text,
+            "\n  {durable:>12}  {volatile:>12}  {}{remark}",
+            shown(&file.path)
+        );
     }
     if all > files.len() {
         let _ = write!(text, "\n  and {} more, which are synced", all - files.len());

@@ -55,7 +55,12 @@ impl Links {
         }
     }
 
-    fn add(&mut self, (stream, peer): (StreamId, NodeId), owner: (Owner, ConnectionId), credit: Option<u32>) {
+    fn add(
+        &mut self,
+        (stream, peer): (StreamId, NodeId),
+        owner: (Owner, ConnectionId),
+        credit: Option<u32>,
+    ) {
         let waiting = VecDeque::new();
         self.links.insert(
             stream,
@@ -266,7 +271,11 @@ impl Links {
                 None
             }
             Input::Arrived(stream, message) => {
-                let Link { owner: owner @ (_, id), peer, .. } = *self.links.get(&stream)?;
+                let Link {
+                    owner: owner @ (_, id),
+                    peer,
+                    ..
+                } = *self.links.get(&stream)?;
                 if let Message::Data(payload) = &message {
                     trace_bytes(false, peer, &payload.bytes);
                 }

@@ -158,7 +158,10 @@ impl Storage {
             return "its disk is wiped".to_owned();
         }
         self.persist(host);
-        match self.node.change_files((), |directory, ()| directory.files()) {
+        match self
+            .node
+            .change_files((), |directory, ()| directory.files())
+        {
             Ok(files) => disk_story::table(files, host.power_losses == self.seen.power_losses),
             Err(why) => format!("its files cannot be read: {why}"),
         }
@@ -238,7 +241,14 @@ impl Storage {
         let sync = self.covered(flush)?;
         let is_lie = host.durable < flush;
         self.is_damaged |= is_lie;
-        self.tell_end(flush, if is_lie { "ends, but the disk has not written it" } else { "ends" });
+        self.tell_end(
+            flush,
+            if is_lie {
+                "ends, but the disk has not written it"
+            } else {
+                "ends"
+            },
+        );
         self.persist(host);
         Some(sync)
     }
@@ -285,7 +295,8 @@ impl Storage {
                 DiskAccess::RefusedWrite(path) => refused = Some(Written::new(&path, 0, true)),
                 DiskAccess::Sync(path, sync) => {
                     let file = shown(&path);
-                    out.file_events().push(FileEvent::Sync(FxBuildHasher.hash_one(&file)));
+                    out.file_events()
+                        .push(FileEvent::Sync(FxBuildHasher.hash_one(&file)));
                     let flush = out.flush();
                     self.flushes.push_back((flush, sync));
                     if let Some(syncing) = &mut self.syncing {

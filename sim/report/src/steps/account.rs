@@ -28,7 +28,11 @@ pub(super) fn text(accusation: &Accusation, steps: &Steps) -> String {
     let shown = chosen(accusation, steps);
     if !shown.is_empty() {
         text += "    the steps that matter, without timers and heartbeats:\n";
-        text.extend(shown.iter().map(|it| format!("    {}\n", steps.all[*it].line())));
+        text.extend(
+            shown
+                .iter()
+                .map(|it| format!("    {}\n", steps.all[*it].line())),
+        );
     }
     text + &log(accusation, steps)
 }
@@ -40,10 +44,22 @@ fn bytes(accusation: &Accusation, steps: &Steps) -> String {
     for number in &numbers[numbers.len().saturating_sub(OPERATIONS_WITH_BYTES)..] {
         // The first ones may be those of a login.
         let all = &steps.operations[number].bytes;
-        for (place, part) in all[all.len().saturating_sub(BYTES_OF_AN_OPERATION)..].iter().enumerate() {
-            let head = if place == 0 { format!("#{number}") } else { String::new() };
+        for (place, part) in all[all.len().saturating_sub(BYTES_OF_AN_OPERATION)..]
+            .iter()
+            .enumerate()
+        {
+            let head = if place == 0 {
+                format!("#{number}")
+            } else {
+                String::new()
+            };
             let arrow = if part.is_sent { "->" } else { "<-" };
-            let _ = writeln!(text, "      {head:<5} {arrow} {}: {}", part.peer, ends(&part.text));
+            let _ = writeln!(
+                text,
+                "      {head:<5} {arrow} {}: {}",
+                part.peer,
+                ends(&part.text)
+            );
         }
     }
     text
@@ -53,7 +69,11 @@ fn bytes(accusation: &Accusation, steps: &Steps) -> String {
 fn ends(text: &str) -> String {
     let chars = Vec::from_iter(text.chars());
     match chars.len() > BYTES_WIDTH {
-        true => String::from_iter(&chars[..BYTES_WIDTH / 4]) + " ... " + &String::from_iter(&chars[chars.len() - BYTES_WIDTH * 3 / 4..]),
+        true => {
+            String::from_iter(&chars[..BYTES_WIDTH / 4])
+                + " ... "
+                + &String::from_iter(&chars[chars.len() - BYTES_WIDTH * 3 / 4..])
+        }
         false => text.to_owned(),
     }
 }
@@ -64,19 +84,33 @@ fn lost_writes(accusation: &Accusation, steps: &Steps) -> String {
     for number in &accusation.lost {
         let operation = &steps.operations[number];
         let server = operation.server.as_deref().unwrap_or("a server");
-        by_server.entry(server).or_default().extend(operation.ended.as_ref().map(|it| (it.0, *number)));
+        by_server
+            .entry(server)
+            .or_default()
+            .extend(operation.ended.as_ref().map(|it| (it.0, *number)));
     }
     let mut text = String::new();
     for (server, writes) in by_server.iter_mut() {
         writes.sort_unstable();
-        let _ = writeln!(text, "    {} that {server} acknowledged:", counted(writes.len(), "lost write"));
+        let _ = writeln!(
+            text,
+            "    {} that {server} acknowledged:",
+            counted(writes.len(), "lost write")
+        );
         let hidden = LOST_OF_A_SERVER / 2..writes.len().saturating_sub(LOST_OF_A_SERVER / 2);
         for (place, (ended, number)) in writes.iter().enumerate() {
             if !hidden.contains(&place) {
-                let (at, request) = (steps.all[*ended].at.to_string(), &steps.operations[number].request);
+                let (at, request) = (
+                    steps.all[*ended].at.to_string(),
+                    &steps.operations[number].request,
+                );
                 let _ = writeln!(text, "      #{number:<4} {at:>11}  {}", cut(request, 100));
             } else if place == hidden.start {
-                let _ = writeln!(text, "      and {} more, which the page of --html lists", hidden.len());
+                let _ = writeln!(
+                    text,
+                    "      and {} more, which the page of --html lists",
+                    hidden.len()
+                );
             }
         }
     }
@@ -87,22 +121,48 @@ fn lost_writes(accusation: &Accusation, steps: &Steps) -> String {
 fn chosen(accusation: &Accusation, steps: &Steps) -> SortedSet<usize> {
     let (mut chosen, window) = (SortedSet::new(), accusation.window.clone());
     let server = accusation.server.as_ref().map(|it| it.0.as_str());
-    for operation in accusation.operations.iter().rev().take(OPERATIONS_WITH_BYTES).map(|it| &steps.operations[it]) {
-        let answers = operation.ended.iter().flat_map(|it| &steps.all[it.0].causes);
+    for operation in accusation
+        .operations
+        .iter()
+        .rev()
+        .take(OPERATIONS_WITH_BYTES)
+        .map(|it| &steps.operations[it])
+    {
+        let answers = operation
+            .ended
+            .iter()
+            .flat_map(|it| &steps.all[it.0].causes);
         chosen.extend(answers.copied());
     }
     for loss in accusation.losses.iter().take(LOSSES) {
         chosen.extend([*loss].into_iter().chain(steps.all[*loss].undoes));
     }
     let is_upheaval = |step: &Step| {
-        step.has(LineKind::Upheaval) && step.number > 0 && (step.node.is_empty() || Some(&*step.node) == server)
+        step.has(LineKind::Upheaval)
+            && step.number > 0
+            && (step.node.is_empty() || Some(&*step.node) == server)
     };
     // The fault under which the first operation ran may have begun before it.
-    let earlier = (0..window.start).rfind(|it| steps.all[*it].node.is_empty() && is_upheaval(&steps.all[*it]));
-    let upheavals = Vec::from_iter(earlier.into_iter().chain(window.clone().filter(|it| is_upheaval(&steps.all[*it]))));
+    let earlier = (0..window.start)
+        .rfind(|it| steps.all[*it].node.is_empty() && is_upheaval(&steps.all[*it]));
+    let upheavals = Vec::from_iter(
+        earlier
+            .into_iter()
+            .chain(window.clone().filter(|it| is_upheaval(&steps.all[*it]))),
+    );
     // Without operations, the window is the whole run.
-    let early = if accusation.operations.is_empty() { 0 } else { UPHEAVALS / 2 };
-    chosen.extend(upheavals.iter().take(early).chain(upheavals.iter().rev().take(UPHEAVALS - early)).copied());
+    let early = if accusation.operations.is_empty() {
+        0
+    } else {
+        UPHEAVALS / 2
+    };
+    chosen.extend(
+        upheavals
+            .iter()
+            .take(early)
+            .chain(upheavals.iter().rev().take(UPHEAVALS - early))
+            .copied(),
+    );
     let is_own = |it: &usize| Some(&*steps.all[*it].node) == server && !steps.all[*it].is_idle();
     if accusation.operations.is_empty() {
         chosen.extend(window.rev().filter(is_own).take(LAST_STEPS));
@@ -113,22 +173,40 @@ fn chosen(accusation: &Accusation, steps: &Steps) -> SortedSet<usize> {
 /// What the accused server has logged at its first upheaval in the window, and before the violation. A violation without operations has
 /// the log in its evidence.
 fn log(accusation: &Accusation, steps: &Steps) -> String {
-    let Some((server, _)) = accusation.server.as_ref().filter(|_| !accusation.operations.is_empty()) else {
+    let Some((server, _)) = accusation
+        .server
+        .as_ref()
+        .filter(|_| !accusation.operations.is_empty())
+    else {
         return String::new();
     };
-    let own = || steps.all[..accusation.window.end].iter().enumerate().filter(|it| it.1.node == *server);
+    let own = || {
+        steps.all[..accusation.window.end]
+            .iter()
+            .enumerate()
+            .filter(|it| it.1.node == *server)
+    };
     let logged = own().flat_map(|(index, step)| {
         let lines = step.lines.iter().filter(|it| it.kind == LineKind::Log);
         lines.map(move |line| (index, step, line))
     });
     let logged = Vec::from_iter(logged);
-    let upheavals = own().filter(|(index, step)| accusation.window.contains(index) && step.has(LineKind::Upheaval));
-    let cause = upheavals.map(|it| it.0).next().unwrap_or(accusation.window.end);
+    let upheavals = own()
+        .filter(|(index, step)| accusation.window.contains(index) && step.has(LineKind::Upheaval));
+    let cause = upheavals
+        .map(|it| it.0)
+        .next()
+        .unwrap_or(accusation.window.end);
     let end = (logged.partition_point(|it| it.0 < cause) + LOG_LINES / 2).min(logged.len());
     let mut text = String::new();
     for (_, step, line) in &logged[end.saturating_sub(LOG_LINES)..end] {
         let said = line.text.split_once(": ").map_or(&*line.text, |it| it.1);
-        let _ = writeln!(text, "      {:>11}  {}", step.at.to_string(), cut(said, 200));
+        let _ = writeln!(
+            text,
+            "      {:>11}  {}",
+            step.at.to_string(),
+            cut(said, 200)
+        );
     }
     match text.is_empty() {
         true => text,

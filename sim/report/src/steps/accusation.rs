@@ -31,7 +31,9 @@ impl Accusation {
     /// It is empty for a run without a violation.
     pub fn of(run: &Run, steps: &Steps) -> Accusation {
         let first = run.violations.first();
-        first.map(|it| Accusation::with(it, &run.lost, steps)).unwrap_or_default()
+        first
+            .map(|it| Accusation::with(it, &run.lost, steps))
+            .unwrap_or_default()
     }
 
     /// The same as its `losses`, for a violation alone.
@@ -42,19 +44,34 @@ impl Accusation {
     fn with(violation: &Violation, lost: &[OpId], steps: &Steps) -> Accusation {
         let accused = Accused::of(violation, steps);
         let mut lost = Vec::from_iter(lost.iter().map(|it| u64::from(it.0)));
-        lost.retain(|it| steps.operations.get(it).is_some_and(|it| it.ended.is_some()));
-        let invoked = accused.operations.iter().chain(&lost).map(|it| steps.operations[it].invoked);
+        lost.retain(|it| {
+            steps
+                .operations
+                .get(it)
+                .is_some_and(|it| it.ended.is_some())
+        });
+        let invoked = accused
+            .operations
+            .iter()
+            .chain(&lost)
+            .map(|it| steps.operations[it].invoked);
         let mut accusation = Accusation {
             window: invoked.min().unwrap_or(0)..accused.end,
             operations: accused.operations,
             lost,
             ..Accusation::default()
         };
-        let last = accused.last_steps.first().map(|it| steps.all[*it].node.clone());
+        let last = accused
+            .last_steps
+            .first()
+            .map(|it| steps.all[*it].node.clone());
         if !steps.is_of_programs {
-            accusation.server = last.map(|it| (it, "which took the last of these steps".to_owned()));
+            accusation.server =
+                last.map(|it| (it, "which took the last of these steps".to_owned()));
         } else if accusation.operations.is_empty() && accusation.lost.is_empty() {
-            accusation.server = last.filter(|_| accused.is_named).map(|it| (it, "which the evidence names".to_owned()));
+            accusation.server = last
+                .filter(|_| accused.is_named)
+                .map(|it| (it, "which the evidence names".to_owned()));
             accusation.losses = accusation.last_losses(steps);
         } else {
             accusation.losses = accusation.losses_between(steps);
@@ -66,7 +83,8 @@ impl Accusation {
     /// What the last power loss of the accused server has taken.
     fn last_losses(&self, steps: &Steps) -> Vec<usize> {
         let server = self.server.as_ref().map(|it| &it.0);
-        let is_loss = |it: &usize| steps.all[*it].has(LineKind::Loss) && Some(&steps.all[*it].node) == server;
+        let is_loss =
+            |it: &usize| steps.all[*it].has(LineKind::Loss) && Some(&steps.all[*it].node) == server;
         let mut losses = Vec::from_iter(self.window.clone().filter(is_loss));
         let last = losses.last().map(|it| steps.all[*it].number);
         losses.retain(|it| Some(steps.all[*it].number) == last);
@@ -75,15 +93,31 @@ impl Accusation {
 
     /// The operation that came first, and that a loss would have taken.
     fn first_write(&self, steps: &Steps) -> Option<u64> {
-        let all = if self.lost.is_empty() { &self.operations } else { &self.lost };
-        all.iter().copied().min_by_key(|it| steps.operations[it].invoked)
+        let all = if self.lost.is_empty() {
+            &self.operations
+        } else {
+            &self.lost
+        };
+        all.iter()
+            .copied()
+            .min_by_key(|it| steps.operations[it].invoked)
     }
 
     /// The losses in its window. Those come first that undo what was done nearest to the first write.
     fn losses_between(&self, steps: &Steps) -> Vec<usize> {
-        let write = self.first_write(steps).map_or(0, |it| steps.operations[&it].invoked);
-        let mut losses = Vec::from_iter(self.window.clone().filter(|it| steps.all[*it].has(LineKind::Loss)));
-        losses.sort_by_key(|it| steps.all[*it].undoes.map_or(usize::MAX, |it| it.abs_diff(write)));
+        let write = self
+            .first_write(steps)
+            .map_or(0, |it| steps.operations[&it].invoked);
+        let mut losses = Vec::from_iter(
+            self.window
+                .clone()
+                .filter(|it| steps.all[*it].has(LineKind::Loss)),
+        );
+        losses.sort_by_key(|it| {
+            steps.all[*it]
+                .undoes
+                .map_or(usize::MAX, |it| it.abs_diff(write))
+        });
         losses
     }
 
@@ -92,7 +126,10 @@ impl Accusation {
         let first = self.first_write(steps).filter(|_| self.lost.is_empty());
         let mut counts = SortedMap::<&String, usize>::new();
         for number in self.lost.iter().chain(&first) {
-            steps.operations[number].server.iter().for_each(|it| *counts.entry(it).or_default() += 1);
+            steps.operations[number]
+                .server
+                .iter()
+                .for_each(|it| *counts.entry(it).or_default() += 1);
         }
         Some(*counts.iter().max_by_key(|it| it.1)?.0)
     }
@@ -104,20 +141,32 @@ impl Accusation {
         let (acknowledger, first) = (self.acknowledger(steps), self.first_write(steps)?);
         let losers = Vec::from_iter(self.losses.iter().map(|it| &steps.all[*it].node));
         let mut suspects = [acknowledger, answerer].into_iter().flatten();
-        if let Some(server) = suspects.find(|it| losers.contains(it)).or(losers.first().copied()) {
-            return Some((server.clone(), format!("whose disk lost data after #{first}")));
+        if let Some(server) = suspects
+            .find(|it| losers.contains(it))
+            .or(losers.first().copied())
+        {
+            return Some((
+                server.clone(),
+                format!("whose disk lost data after #{first}"),
+            ));
         }
         let since = ended(&&first).unwrap_or(self.window.start);
         let is_upset = |server: &&String| {
             let mut later = steps.all[since.min(self.window.end)..self.window.end].iter();
             later.any(|it| it.node == **server && it.has(LineKind::Upheaval))
         };
-        if let Some(server) = acknowledger.filter(is_upset).filter(|_| !self.lost.is_empty() || answerer == acknowledger) {
+        if let Some(server) = acknowledger
+            .filter(is_upset)
+            .filter(|_| !self.lost.is_empty() || answerer == acknowledger)
+        {
             let what = match self.lost.len() {
                 0 | 1 => format!("#{first}"),
                 _ => "lost writes".to_owned(),
             };
-            return Some((server.clone(), format!("which acknowledged {what}, and then lost its role or went down")));
+            return Some((
+                server.clone(),
+                format!("which acknowledged {what}, and then lost its role or went down"),
+            ));
         }
         let answer = answerer.zip(last).filter(|_| self.lost.is_empty());
         answer.map(|(server, last)| (server.clone(), format!("which answered #{last}")))

@@ -59,7 +59,9 @@ impl Brief {
     }
 
     fn kept(scenario: &dyn Runnable, seed: u64) -> Option<Brief> {
-        lock(&KEPT).get(&(scenario.source().text.clone(), seed)).cloned()
+        lock(&KEPT)
+            .get(&(scenario.source().text.clone(), seed))
+            .cloned()
     }
 
     fn of(run: &Run, steps: &Steps) -> Option<Brief> {
@@ -83,8 +85,8 @@ impl Brief {
         }
         let mut details = bars(&mut rows, steps);
         if steps.is_of_programs {
- details += &account::text(&Accusation::of(run, steps), steps);
-} else if let Some(last) = accused.last_steps.first() {
+            details += &account::text(&Accusation::of(run, steps), steps);
+        } else if let Some(last) = accused.last_steps.first() {
             let before = std::iter::successors(Some(*last), |it| steps.all[*it].previous);
             let before = before
                 .map(|it| &steps.all[it])

@@ -106,15 +106,14 @@ fn reasons(
             () if steps.is_of_programs && step.is_idle() => Reason::Routine,
             () if is_origin => Reason::Origin,
             () if names().next().is_some() => Reason::Named,
-            () if has_event && path.first().is_some_and(|it| *it < index) => {
-                Reason::Meanwhile
-            }
+            () if has_event && path.first().is_some_and(|it| *it < index) => Reason::Meanwhile,
             () if has_event => Reason::Noted,
             () => Reason::Novel,
         };
         // Each fault counts, and each value, and the ends of each operation.
-        let is_own =
-            step.node.is_empty() || reason == Reason::Lost || reason == Reason::OnPath && steps.is_end_of_operation(index);
+        let is_own = step.node.is_empty()
+            || reason == Reason::Lost
+            || reason == Reason::OnPath && steps.is_end_of_operation(index);
         let values = String::from_iter(names().filter(|it| it.starts_with('v')));
         let is_new = seen.insert((reason, form(step), values)) || is_own;
         reasons.push(
@@ -144,8 +143,11 @@ impl Causes {
             Some(before) => last_good_state(*before, &accused, steps),
             None => 0,
         };
-        let losses = Accusation::losses_of(violation, steps).into_iter().take(LOSSES);
-        let losses = Vec::from_iter(losses.flat_map(|it| steps.all[it].undoes.into_iter().chain([it])));
+        let losses = Accusation::losses_of(violation, steps)
+            .into_iter()
+            .take(LOSSES);
+        let losses =
+            Vec::from_iter(losses.flat_map(|it| steps.all[it].undoes.into_iter().chain([it])));
         let past = past(&[&path[..], &losses].concat(), &accused, steps);
         let mut ranked = reasons(violation, steps, [&losses, &path, &past], first);
         let mut counts: SortedMap<String, usize> = SortedMap::new();
@@ -195,10 +197,15 @@ impl Causes {
         let (count, broken) = (counted(self.shown.len(), "step"), violation.broken);
         let mut text = format!("{count} that `{broken}` depends on, since {since}{others}:\n");
         for index in &self.shown {
-            let is_undone = self.shown.iter().any(|it| steps.all[*it].undoes == Some(*index));
+            let is_undone = self
+                .shown
+                .iter()
+                .any(|it| steps.all[*it].undoes == Some(*index));
             let origin = match () {
                 () if is_undone => "  (a power loss undoes this)",
-                () if *index < self.first && !steps.all[*index].has(LineKind::Loss) => "  (earlier: the first of its kind)",
+                () if *index < self.first && !steps.all[*index].has(LineKind::Loss) => {
+                    "  (earlier: the first of its kind)"
+                }
                 () => "",
             };
             let _ = writeln!(text, "{}{origin}", steps.all[*index].line());

@@ -33,18 +33,24 @@ pub fn record(scenario: &dyn Runnable, seed: u64, probe: Probe) -> (Run, Steps) 
 }
 
 /// The same, under plain ptrace or not.
-pub(super) fn record_as(scenario: &dyn Runnable, seed: u64, mut probe: Probe, is_plain: bool) -> (Run, Steps) {
+pub(super) fn record_as(
+    scenario: &dyn Runnable,
+    seed: u64,
+    mut probe: Probe,
+    is_plain: bool,
+) -> (Run, Steps) {
     probe.shows_steps = true;
     let shared = Arc::new(Mutex::new(Recorder::default()));
     let run = trace::with_layer(Shared(shared.clone()), || {
         on_fresh_thread(|| {
             let mut options = RunOptions::on(Backend::Inline).measuring(Measures::Service);
-            (options.probe, options.is_plain) = (Some(probe), is_plain);
+            (options.probe, options.is_plain) = (Some(probe.clone()), is_plain);
             scenario.start(seed, options).finish()
         })
     });
     let mut recorder = shared.lock().unwrap_or_else(PoisonError::into_inner);
-    recorder.steps.is_of_programs = scenario.is_described_by_options() && scenario.program().is_some();
+    recorder.steps.is_of_programs =
+        scenario.is_described_by_options() && scenario.program().is_some();
     (run, std::mem::take(&mut recorder.steps))
 }
 
@@ -52,7 +58,10 @@ struct Shared(Arc<Mutex<Recorder>>);
 
 impl<S: Subscriber> Layer<S> for Shared {
     fn enabled(&self, metadata: &Metadata<'_>, _: Context<'_, S>) -> bool {
-        ["world", "note", STEP, SOURCE, STATE, CLOG, NODE_STATE, BYTES].contains(&metadata.target())
+        [
+            "world", "note", STEP, SOURCE, STATE, CLOG, NODE_STATE, BYTES,
+        ]
+        .contains(&metadata.target())
     }
 
     fn on_event(&self, event: &Event<'_>, _: Context<'_, S>) {
@@ -140,8 +149,14 @@ impl Recorder {
     }
 
     fn take_bytes(&mut self, client: &str, fields: &Fields) {
-        let open = self.open.get(client).and_then(|it| self.steps.operations.get_mut(it));
-        if let Some(Operation { bytes, ended: None, .. }) = open {
+        let open = self
+            .open
+            .get(client)
+            .and_then(|it| self.steps.operations.get_mut(it));
+        if let Some(Operation {
+            bytes, ended: None, ..
+        }) = open
+        {
             bytes.drain(..(bytes.len() + 1).saturating_sub(MOST_PARTS));
             bytes.push(Bytes {
                 is_sent: fields.is("is_sent"),
@@ -189,7 +204,9 @@ impl Recorder {
     }
 
     fn take_operation(&mut self, client: &str, step: usize, fields: &Fields) {
-        let Steps { all, operations, .. } = &mut self.steps;
+        let Steps {
+            all, operations, ..
+        } = &mut self.steps;
         if let Some(op) = fields.number("invokes") {
             let operation = Operation {
                 request: fields.text("request").to_owned(),
@@ -202,7 +219,10 @@ impl Recorder {
             self.open.insert(client.to_owned(), op);
             all[step].is_busy = true;
         }
-        if let Some(operation) = fields.number("completes").and_then(|op| operations.get_mut(&op)) {
+        if let Some(operation) = fields
+            .number("completes")
+            .and_then(|op| operations.get_mut(&op))
+        {
             operation.ended = Some((step, fields.text("outcome").to_owned()));
             let received = operation.bytes.iter().rfind(|it| !it.is_sent);
             let sender = all[step].causes.first().map(|it| &all[*it].node);
@@ -216,7 +236,9 @@ impl Recorder {
         let Some(file) = fields.owned("file") else {
             return;
         };
-        let former = fields.owned("former").and_then(|it| self.changes.remove(&(node.to_owned(), it)));
+        let former = fields
+            .owned("former")
+            .and_then(|it| self.changes.remove(&(node.to_owned(), it)));
         let changes = self.changes.entry((node.to_owned(), file)).or_default();
         let offset = fields.number("offset");
         if fields.is("power_loss") {
@@ -230,7 +252,12 @@ impl Recorder {
         if let Some(former) = former {
             *changes = former;
         }
-        changes.push((step, offset.zip(fields.number("end")).map(|(offset, end)| offset..end)));
+        changes.push((
+            step,
+            offset
+                .zip(fields.number("end"))
+                .map(|(offset, end)| offset..end),
+        ));
     }
 
     /// Makes the writes that a flush covers its causes, and those that a crash finds in the cache the causes of that.
@@ -301,7 +328,8 @@ impl Recorder {
         if present.has(LineKind::Loss) || kind == LineKind::Loss && !present.lines.is_empty() {
             step = self.new_step(node);
         }
-        self.steps.all[step].is_busy |= !matches!(kind, LineKind::Input | LineKind::Send | LineKind::Other);
+        self.steps.all[step].is_busy |=
+            !matches!(kind, LineKind::Input | LineKind::Send | LineKind::Other);
         let text = text.to_owned();
         self.steps.all[step].lines.push(Line { kind, text, source });
         step

@@ -3,8 +3,8 @@
 use netsplit_testbed::run::{Run, RunOptions, Runnable};
 use netsplit_testbed::world::probe::Probe;
 
-use super::brief::Brief;
 use super::Steps;
+use super::brief::Brief;
 use super::recorder::record_as;
 use crate::verdict;
 

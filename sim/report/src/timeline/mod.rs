@@ -263,7 +263,6 @@ impl<'a> Shown<'a> {
     ) -> Shown<'a> {
         let plots = run.performance.as_deref().map(Plots::of);
         let source = scenario.source();
-        let page_command = verdict::page_command(program, source, run.seed);
         let has_subject = !run.violations.is_empty() || recording.chosen.is_some();
         Shown {
             title: verdict::title(source),
@@ -277,10 +276,8 @@ impl<'a> Shown<'a> {
                 run.seed,
                 Backend::Default,
             )),
-            replay_command: page_command
-                .trim_end_matches(" --html part.html")
-                .to_owned(),
-            page_command,
+            replay_command: verdict::open_command(program, source, run.seed),
+            page_command: verdict::page_command(program, source, run.seed),
             identity: verdict::identity(source),
             verdict: match run.verdict() {
                 Verdict::Holds => "pass",

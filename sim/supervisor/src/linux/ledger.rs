@@ -306,7 +306,9 @@ impl Ledger {
     }
 
     pub(crate) fn keep_story(&mut self) {
-        self.disk.iter_mut().for_each(|it| it.story = Some(Vec::new()));
+        self.disk
+            .iter_mut()
+            .for_each(|it| it.story = Some(Vec::new()));
     }
 
     pub(crate) fn take_story(&mut self) -> Vec<FileEvent> {

@@ -32,18 +32,34 @@ pub fn first_case(evidence: &str) -> &str {
 }
 
 /// The cause of a violation by real servers, in a run with these power losses and lost writes.
-pub(super) fn of_programs(violation: &Violation, history: AnyHistory<'_>, power_losses: &[Time], lost: &[OpId]) -> String {
+pub(super) fn of_programs(
+    violation: &Violation,
+    history: AnyHistory<'_>,
+    power_losses: &[Time],
+    lost: &[OpId],
+) -> String {
     let evidence = first_case(&violation.evidence);
     if let Some((_, log)) = evidence.split_once("ends with:\n") {
         return last_words(log);
     }
-    let named = operations_in(evidence).into_iter().map(|it| OpId(it as u32));
-    let invoked = named.chain(lost.iter().copied()).filter_map(|it| history.entry(it));
+    let named = operations_in(evidence)
+        .into_iter()
+        .map(|it| OpId(it as u32));
+    let invoked = named
+        .chain(lost.iter().copied())
+        .filter_map(|it| history.entry(it));
     let Some(since) = invoked.map(|it| it.0.invoked.at).min() else {
         return String::new();
     };
-    let what = if lost.is_empty() { "wrong answer" } else { "lost write" };
-    match power_losses.iter().any(|it| (since..=violation.at).contains(it)) {
+    let what = if lost.is_empty() {
+        "wrong answer"
+    } else {
+        "lost write"
+    };
+    match power_losses
+        .iter()
+        .any(|it| (since..=violation.at).contains(it))
+    {
         true => format!("{what} across a power loss"),
         false => what.to_owned(),
     }
@@ -52,8 +68,12 @@ pub(super) fn of_programs(violation: &Violation, history: AnyHistory<'_>, power_
 /// The line of a log that tells most of an exit, without the words that have digits: times, addresses and indexes differ between runs.
 fn last_words(log: &str) -> String {
     let log = log.to_lowercase();
-    let line = FATAL_WORDS.iter().find_map(|word| log.lines().find(|it| it.contains(word)));
-    let words = line.unwrap_or_default().split(|it: char| !it.is_alphanumeric());
+    let line = FATAL_WORDS
+        .iter()
+        .find_map(|word| log.lines().find(|it| it.contains(word)));
+    let words = line
+        .unwrap_or_default()
+        .split(|it: char| !it.is_alphanumeric());
     let is_stable = |it: &&str| !it.is_empty() && it.chars().all(char::is_alphabetic);
     Vec::from_iter(words.filter(is_stable)).join(" ")
 }

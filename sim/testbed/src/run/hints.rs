@@ -13,7 +13,8 @@ pub(super) fn add(setup: &Setup, log: &FaultLog, violations: &mut [Violation]) {
         let beyond = "the scenario goes beyond the fault model, so this need not be a bug";
         let hints = [
             // Real servers have no fault model but what their file says.
-            (setup.checks.beyond_fault_model && !setup.is_described_by_options).then(|| beyond.to_owned()),
+            (setup.checks.beyond_fault_model && !setup.is_described_by_options)
+                .then(|| beyond.to_owned()),
             clocks_apart(setup, log),
             slow_flushes(setup, first.broken),
         ];

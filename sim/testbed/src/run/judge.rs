@@ -153,7 +153,7 @@ fn judge(
     history: AnyHistory<'_>,
     result: &mut RunFacts,
     mode: &ModeCode<'_>,
-) -> (Option<GuaranteeUsage>, Tested, Vec<netsplit::OpId>) {
+) -> (Option<GuaranteeUsage>, Tested) {
     let (mut rulings, mut usage, mut tested) = (Vec::new(), None, Tested::default());
     let panic = panics::of(&mut || {
         run_checkers(setup, history, (result, mode), &mut rulings);
@@ -168,7 +168,7 @@ fn judge(
         .as_ref()
         .is_some_and(|usage| !usage.is_any_used(&setup.checkers));
     let lost = rulings.iter().map(|(_, ruling)| &ruling.lost);
-    let lost = lost.max_by_key(|it| it.len()).cloned().unwrap_or_default();
+    result.lost = lost.max_by_key(|it| it.len()).cloned().unwrap_or_default();
     report(rulings, has_guarantees && is_unused, result);
     await_views(setup, result);
     // A server that has lost its data often fails to recover too, much later.
@@ -176,8 +176,13 @@ fn judge(
         result.violations.sort_by_key(|it| it.at);
         result.cause.clear();
     }
-    if let Some(first) = result.violations.first().filter(|_| mode.hosts_programs && result.cause.is_empty()) {
-        result.cause = super::cause::of_programs(first, history, &result.power_losses, &lost);
+    if let Some(first) = result
+        .violations
+        .first()
+        .filter(|_| mode.hosts_programs && result.cause.is_empty())
+    {
+        result.cause =
+            super::cause::of_programs(first, history, &result.power_losses, &result.lost);
     }
     let violations = &mut result.violations;
     hints::add(setup, &result.log, violations);
@@ -201,7 +206,7 @@ fn judge(
     tested.accepted.clone_from(&setup.expect.untested);
     tested.faults = std::mem::take(&mut result.fault_counts);
     tested.also_violated = std::mem::take(&mut result.also_violated);
-    (usage, tested, lost)
+    (usage, tested)
 }
 
 /// Tells the fault log what the world is like without faults.
@@ -244,7 +249,7 @@ fn check(
     mode: &ModeCode<'_>,
 ) -> Run {
     let (missed, phase_end) = (result.unknown.len(), Time::ZERO + setup.length);
-    let (usage, tested, lost) = judge(setup, history, &mut result, mode);
+    let (usage, tested) = judge(setup, history, &mut result, mode);
     let (mut violations, mut unknown, log) = (result.violations, result.unknown, result.log);
     // Views and sequential models are code of the mode, and the service is measured through the same views.
     let is_measured = mode.is_measured && usage.is_some();
@@ -260,8 +265,7 @@ fn check(
     let (outages, mut waits) = requests.outages();
     violations.extend(requests.long_outage(&outages));
     let majority_outage = requests.majority_outage(waits.first_success, &result.faults);
-    let bound = setup.expect.unavailable_with_majority;
-    violations.extend(majority_outage.iter().filter_map(|it| it.beyond(bound?)));
+    violations.extend(beyond_bound(majority_outage.as_ref(), setup));
     // Without the expected violation, those beside it are what is wrong with the run.
     if violations.is_empty() {
         violations.clone_from(&tested.also_violated);
@@ -282,7 +286,7 @@ fn check(
         usage: usage.filter(|_| violations.is_empty()),
         violations,
         cause: result.cause,
-        lost,
+        lost: result.lost,
         unknown,
         missed,
         idle_faults: result.idle_faults,
@@ -357,4 +361,9 @@ fn latencies_before(operations: Headers<'_>, end: Time) -> Vec<Span> {
 fn served_before(operations: Headers<'_>, end: Time) -> usize {
     let responses = operations.filter_map(|it| it.returned());
     responses.filter(|moment| moment.at < end).count()
+}
+
+/// The violation of `unavailable_with_majority`, if an outage is one.
+fn beyond_bound(outage: Option<&super::MajorityOutage>, setup: &Setup) -> Option<Violation> {
+    outage?.beyond(setup.expect.unavailable_with_majority?)
 }

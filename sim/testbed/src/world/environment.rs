@@ -314,7 +314,7 @@ impl<'a> Environment<'a> {
             violations: Vec::new(),
             also_violated: Vec::new(),
             cause: String::new(),
- power_losses: Vec::new(),
+            power_losses: Vec::new(),
             over: false,
             traced: LevelFilter::current() != LevelFilter::OFF,
             zones,

@@ -34,6 +34,8 @@ pub struct RunFacts {
     pub cause: String,
     /// The times at which machines have lost power.
     pub power_losses: Vec<Time>,
+    /// The acknowledged writes that the checkers have found lost.
+    pub lost: Vec<netsplit::OpId>,
     /// Faults that never took effect, so that the run shows less than intended.
     pub unknown: Vec<String>,
     /// How often each fault and step was due, and struck.
@@ -114,7 +116,8 @@ impl Environment<'_> {
             digest,
             violations: self.violations,
             cause: self.cause,
- power_losses: self.power_losses,
+            power_losses: self.power_losses,
+            lost: Vec::new(),
             unknown: if needs_all_faults {
                 self.schedule.without_effect()
             } else {

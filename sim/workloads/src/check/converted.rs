@@ -52,7 +52,12 @@ pub(crate) fn renumber(findings: &mut Findings, number: impl Fn(usize) -> usize)
     for anomaly in &mut findings.anomalies {
         let edges = anomaly.cycle.iter_mut();
         let ends = edges.flat_map(|edge| [&mut edge.from, &mut edge.to]);
-        for index in anomaly.operations.iter_mut().chain(ends).chain(&mut anomaly.lost) {
+        for index in anomaly
+            .operations
+            .iter_mut()
+            .chain(ends)
+            .chain(&mut anomaly.lost)
+        {
             *index = number(*index);
         }
     }

@@ -169,9 +169,9 @@ fn sum(mut of_keys: Vec<(&str, Findings)>, is_run: bool) -> Findings {
                 .find(|known| known.name == anomaly.name)
             {
                 Some(known) => {
-known.count += anomaly.count;
-known.lost.extend(anomaly.lost);
-}
+                    known.count += anomaly.count;
+                    known.lost.extend(anomaly.lost);
+                }
                 None => {
                     anomaly.text = on_key(&anomaly.text);
                     all.anomalies.push(anomaly);

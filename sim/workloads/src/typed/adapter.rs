@@ -228,7 +228,8 @@ impl Sum {
 
     fn add(&mut self, findings: &Findings, names: &RunNames) {
         self.judged += findings.judged;
-        self.lost.extend(findings.lost().filter_map(|it| names.id(it)));
+        self.lost
+            .extend(findings.lost().filter_map(|it| names.id(it)));
         if !findings.anomalies.is_empty() {
             let shown = findings.anomalies.iter().flat_map(|it| &it.operations);
             let ids = shown.filter_map(|it| names.id(*it));
@@ -249,10 +250,10 @@ impl Sum {
             .or(self.empty.filter(|_| !self.has_decided_object));
         match (self.violation, unknown) {
             (Some((text, operations)), _) => {
-    let mut judgement = Judgement::violated(self.judged, text, operations);
-    judgement.lost = self.lost;
-    judgement
-}
+                let mut judgement = Judgement::violated(self.judged, text, operations);
+                judgement.lost = self.lost;
+                judgement
+            }
             // A run that ends early has a reason of its own.
             (None, Some(why)) if is_complete => Judgement::unknown(self.judged, why),
             (None, _) => Judgement::holds(self.judged),

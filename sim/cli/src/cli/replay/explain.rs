@@ -64,7 +64,11 @@ impl<'a> Failure<'a> {
     ) -> Result<Failure<'a>, Report> {
         let (run, steps) = witness::run(scenario, seed, RunOptions::default(), |_| true);
         if let Some(steps) = steps {
-            return Ok(Failure { scenario, run, steps });
+            return Ok(Failure {
+                scenario,
+                run,
+                steps,
+            });
         }
         if run.violations.is_empty() {
             let help = "`run` names a seed that fails: pass it with --seed";

@@ -306,7 +306,11 @@ impl Overlay {
         let Some(mut disk) = self.0.ledger().disk.take() else {
             return Ok(());
         };
-        let seen = disk.story.is_some().then(|| disk.before_loss()).transpose()?;
+        let seen = disk
+            .story
+            .is_some()
+            .then(|| disk.before_loss())
+            .transpose()?;
         disk.cut_power(seed)?;
         seen.map(|it| disk.tell_losses(&it)).transpose()?;
         let before = self.0.ledger().clone();

@@ -47,7 +47,8 @@ fn only_in<'a>(one: &'a Names, other: &Names) -> Vec<(&'a PathBuf, u64, Option<u
     let differs = |path: &Path| one.get(path).map(|it| it.0) != other.get(path).map(|it| it.0);
     let is_topmost = |path: &Path| differs(path) && !path.ancestors().skip(1).any(differs);
     let all = one.iter().filter(|it| is_topmost(it.0));
-    all.map(|(path, (inode, size))| (path, *inode, *size)).collect()
+    all.map(|(path, (inode, size))| (path, *inode, *size))
+        .collect()
 }
 
 impl Disk {
@@ -78,11 +79,15 @@ impl Disk {
         let mut journal = self.journal.clone();
         journal.commit(u64::MAX);
         let size = |it: &Inode| it.cache.metadata().map(|it| it.len());
-        names(&journal, |inode| self.inodes.get(&inode).map_or(Ok(0), size))
+        names(&journal, |inode| {
+            self.inodes.get(&inode).map_or(Ok(0), size)
+        })
     }
 
     fn durable_names(&self) -> io::Result<Names> {
-        names(&self.journal, |inode| Ok(self.inodes.get(&inode).map_or(0, |it| it.durable.length)))
+        names(&self.journal, |inode| {
+            Ok(self.inodes.get(&inode).map_or(0, |it| it.durable.length))
+        })
     }
 
     /// The bytes of a file as the guest sees them, unless the disk has the same.
@@ -109,7 +114,11 @@ impl Disk {
             self.journal.end_for_file(*inode, path) <= covered
         };
         Ok(Before {
-            syncing: names.iter().filter(is_covered).map(|it| it.0.clone()).collect(),
+            syncing: names
+                .iter()
+                .filter(is_covered)
+                .map(|it| it.0.clone())
+                .collect(),
             names,
             contents,
         })
@@ -131,7 +140,10 @@ impl Disk {
             };
             losses.push((path.clone(), loss));
         }
-        losses.extend(back.into_iter().map(|(path, _, size)| (path.clone(), Loss::Removal(size))));
+        losses.extend(
+            back.into_iter()
+                .map(|(path, _, size)| (path.clone(), Loss::Removal(size))),
+        );
         for (path, (inode, _)) in &after {
             let Some(((seen, why), file)) = before.contents.get(inode).zip(self.inodes.get(inode))
             else {
@@ -141,7 +153,12 @@ impl Disk {
             let within = difference(seen, &file.durable);
             let within = within.map(|(first, count)| Loss::Bytes(first, count, why));
             let length = (lengths[0] != lengths[1]).then_some(Loss::Length(lengths, why));
-            losses.extend(within.into_iter().chain(length).map(|it| (path.clone(), it)));
+            losses.extend(
+                within
+                    .into_iter()
+                    .chain(length)
+                    .map(|it| (path.clone(), it)),
+            );
         }
         for (path, loss) in losses {
             self.tell(|| FileEvent::Loss(path, loss));
@@ -153,11 +170,14 @@ impl Disk {
         let (visible, durable) = (self.visible_names()?, self.durable_names()?);
         let mut states = Vec::new();
         for path in BTreeSet::from_iter(visible.keys().chain(durable.keys())) {
-            let [seen, kept] = [&visible, &durable].map(|it| it.get(path).filter(|it| it.1.is_some()));
+            let [seen, kept] =
+                [&visible, &durable].map(|it| it.get(path).filter(|it| it.1.is_some()));
             let same = seen.zip(kept).filter(|(seen, kept)| seen.0 == kept.0);
             let unsynced = same.map(|it| self.unsynced(it.0.0)).transpose()?.flatten();
             let file = same.and_then(|it| self.inodes.get(&it.0.0));
-            let changed = unsynced.zip(file).and_then(|(it, file)| difference(&it.0, &file.durable));
+            let changed = unsynced
+                .zip(file)
+                .and_then(|(it, file)| difference(&it.0, &file.durable));
             states.extend(seen.or(kept).map(|_| FileState {
                 path: path.clone(),
                 size: seen.and_then(|it| it.1),

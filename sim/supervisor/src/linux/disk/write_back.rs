@@ -3,8 +3,8 @@
 use std::io;
 
 use super::{Disk, WHOLE};
-use crate::{DiskAccess, FileEvent};
 use crate::linux::clocks::SECOND;
+use crate::{DiskAccess, FileEvent};
 
 /// The time between two rounds: `vm.dirty_writeback_centisecs`, and the `commit` of ext4.
 pub(crate) const WRITE_BACK_INTERVAL: u64 = 5 * SECOND;

@@ -331,7 +331,7 @@ impl Environment<'_> {
             CrashKind::Crash | CrashKind::Stop => {}
             CrashKind::PowerLoss => {
                 machine.history.power_losses += 1;
- self.power_losses.push(self.now);
+                self.power_losses.push(self.now);
                 self.clogs.forget(slot);
             }
             CrashKind::Wipe => {
