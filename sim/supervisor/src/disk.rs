@@ -73,6 +73,8 @@ pub enum Loss {
     Name(Option<u64>, Unsynced),
     /// What was there has this former name again.
     Rename(PathBuf, Unsynced),
+    /// What was there, with this size, has given way to what it had replaced.
+    Replacement(Option<u64>, Unsynced),
     /// What was removed or replaced there is back, with this size.
     Removal(Option<u64>),
     /// The file had the first length, and has the second.

@@ -42,6 +42,13 @@ fn describe(file: &str, loss: &Loss) -> (String, Option<u64>) {
             format!("loses `{file}`{}: {}", sized(size), of_name(why)),
             None,
         ),
+        Loss::Replacement(size, why) => {
+            let (size, why) = (sized(size), of_name(why));
+            (
+                format!("loses the new `{file}`{size}, and has the former one again: {why}"),
+                None,
+            )
+        }
         Loss::Rename(former, why) => {
             let (former, why) = (shown(former), of_name(why));
             (

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use netsplit::{SortedMap, SortedSet};
 
 use super::accusation::Accusation;
-use super::{LineKind, Step, Steps, cut};
+use super::{Line, LineKind, Step, Steps, cut};
 use crate::counted;
 
 /// The most that is shown of each kind.
@@ -14,6 +14,7 @@ const BYTES_OF_AN_OPERATION: usize = 4;
 const BYTES_WIDTH: usize = 400;
 const LOST_OF_A_SERVER: usize = 4;
 const LOSSES: usize = 4;
+const RENAMES: usize = 2;
 const UPHEAVALS: usize = 6;
 const LOG_LINES: usize = 6;
 const LAST_STEPS: usize = 3;
@@ -136,6 +137,17 @@ fn chosen(accusation: &Accusation, steps: &Steps) -> SortedSet<usize> {
     }
     for loss in accusation.losses.iter().take(LOSSES) {
         chosen.extend([*loss].into_iter().chain(steps.all[*loss].undoes));
+    }
+    // A loss does harm if what it should have replaced is gone already.
+    if let Some(&loss) = accusation.losses.first() {
+        let earlier = std::iter::successors(Some(loss), |it| steps.all[*it].previous);
+        let is_drop =
+            |it: &Line| it.text.starts_with("renames ") || it.text.starts_with("removes ");
+        chosen.extend(
+            earlier
+                .filter(|it| steps.all[*it].lines.iter().any(is_drop))
+                .take(RENAMES),
+        );
     }
     let is_upheaval = |step: &Step| {
         step.has(LineKind::Upheaval)

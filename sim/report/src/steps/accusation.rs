@@ -91,16 +91,22 @@ impl Accusation {
         losses
     }
 
-    /// The operation that came first, and that a loss would have taken.
+    /// The operation whose effect is missing: the first lost write, or else the one that ended last before the final answer.
     fn first_write(&self, steps: &Steps) -> Option<u64> {
-        let all = if self.lost.is_empty() {
-            &self.operations
-        } else {
-            &self.lost
-        };
-        all.iter()
-            .copied()
-            .min_by_key(|it| steps.operations[it].invoked)
+        let mut answered = self.operations.clone();
+        answered.retain(|it| steps.operations[it].server.is_some());
+        answered.sort_by_key(|it| steps.operations[it].ended.as_ref().map(|it| it.0));
+        let missed = answered
+            .iter()
+            .rev()
+            .take(2)
+            .next_back()
+            .or(self.operations.first());
+        let lost = self
+            .lost
+            .iter()
+            .min_by_key(|it| steps.operations[*it].invoked);
+        lost.or(missed).copied()
     }
 
     /// The losses in its window. Those come first that undo what was done nearest to the first write.
@@ -150,23 +156,26 @@ impl Accusation {
                 format!("whose disk lost data after #{first}"),
             ));
         }
-        let since = ended(&&first).unwrap_or(self.window.start);
-        let is_upset = |server: &&String| {
-            let mut later = steps.all[since.min(self.window.end)..self.window.end].iter();
-            later.any(|it| it.node == **server && it.has(LineKind::Upheaval))
+        // The server answers a step before its client has the answer.
+        let answered = ended(&&first).and_then(|it| steps.all[it].causes.first().copied());
+        let since = answered.unwrap_or(self.window.start).min(self.window.end);
+        let is_upheaval = |it: &usize| {
+            Some(&steps.all[*it].node) == acknowledger && steps.all[*it].has(LineKind::Upheaval)
         };
-        if let Some(server) = acknowledger
-            .filter(is_upset)
-            .filter(|_| !self.lost.is_empty() || answerer == acknowledger)
+        if let Some((server, upheaval)) =
+            acknowledger.zip((since..self.window.end).find(is_upheaval))
         {
             let what = match self.lost.len() {
                 0 | 1 => format!("#{first}"),
                 _ => "lost writes".to_owned(),
             };
-            return Some((
-                server.clone(),
-                format!("which acknowledged {what}, and then lost its role or went down"),
-            ));
+            let why = match upheaval == since {
+                true => format!("which acknowledged {what} as its role changed"),
+                false => format!("which acknowledged {what}, and then lost its role or went down"),
+            };
+            // Otherwise the write may be lost, or the later answer stale.
+            let is_sure = upheaval == since || !self.lost.is_empty() || answerer == acknowledger;
+            return is_sure.then(|| (server.clone(), why));
         }
         let answer = answerer.zip(last).filter(|_| self.lost.is_empty());
         answer.map(|(server, last)| (server.clone(), format!("which answered #{last}")))

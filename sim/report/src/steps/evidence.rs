@@ -1,6 +1,7 @@
 //! What the evidence of a violation names: operations as `#17`, and nodes.
 
 use netsplit::{Span, Violation};
+use netsplit_testbed::world::RECOVERS;
 
 pub(super) use netsplit_testbed::run::first_case;
 
@@ -31,6 +32,11 @@ impl Accused {
     pub(super) fn of(violation: &Violation, steps: &Steps) -> Accused {
         let evidence = first_case(&violation.evidence);
         let end = steps.count_until(violation.at + TICK);
+        // Real servers that do not recover leave any requests open, and clients complain of any server. One that is at fault has a line.
+        let is_stuck = steps.is_of_programs && violation.broken == RECOVERS;
+        let heads =
+            Vec::from_iter(evidence.lines().filter_map(|it| words(it).next()).take(2)).join(" ");
+        let evidence = if is_stuck { &heads } else { evidence };
         let mut operations = operations_in(evidence);
         operations.retain(|it| steps.operations.get(it).is_some_and(|it| it.invoked < end));
         let is_server = |node: &str| !node.is_empty() && !node.starts_with('c');

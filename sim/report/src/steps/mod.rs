@@ -158,10 +158,23 @@ impl Step {
         self.lines.iter().find_map(|it| it.source.as_deref())
     }
 
+    /// Its lines. A real server logs too many for a summary, which gets the first two that are not empty, and the last one.
+    fn telling_lines(&self) -> impl Iterator<Item = &Line> {
+        let is_logged =
+            |it: &&Line| it.kind == LineKind::Log && !it.text.trim_end().ends_with("log:");
+        let (last, mut logged) = (self.lines.iter().rfind(is_logged), 0..);
+        self.lines.iter().filter(move |line| {
+            let is_last = last.is_some_and(|it| std::ptr::eq(it, *line));
+            let is_needless = line.text.starts_with("fires Wake(") && self.lines.len() > 1;
+            !is_needless && line.kind != LineKind::Log
+                || is_logged(line) && (logged.next() < Some(2) || is_last)
+        })
+    }
+
     /// Its lines as one, with equal messages to several nodes joined.
     pub fn summary(&self) -> String {
         let (mut parts, mut was_plain) = (Vec::<String>::new(), false);
-        for Line { text, kind, .. } in &self.lines {
+        for Line { text, kind, .. } in self.telling_lines() {
             let message = text.strip_prefix("-> ").and_then(|it| it.split_once(": "));
             // The fate of a message stands behind its receiver, after a comma.
             let message = message.filter(|(to, _)| !to.contains(','));

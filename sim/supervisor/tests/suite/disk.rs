@@ -13,7 +13,7 @@ use crate::support::{Folder, SECOND};
 
 /// How a disk answers syncs.
 #[derive(Clone, Copy)]
-enum Syncs {
+pub(crate) enum Syncs {
     Work,
     Lie,
     Fail(u64),
@@ -21,15 +21,15 @@ enum Syncs {
 }
 
 /// A guest that works in the folder `/data` of a disk.
-struct Node {
-    directory: Directory,
+pub(crate) struct Node {
+    pub(crate) directory: Directory,
     cluster: Cluster,
-    syncs: Syncs,
+    pub(crate) syncs: Syncs,
     accesses: Vec<DiskAccess>,
 }
 
 impl Node {
-    fn new() -> Self {
+    pub(crate) fn new() -> Self {
         let directory = Directory::with_disk();
         directory.put_folder(Path::new("/data")).unwrap();
         Self::on(directory)
@@ -53,7 +53,7 @@ impl Node {
         self.directory
     }
 
-    fn lose_power(self, seed: u64) -> Self {
+    pub(crate) fn lose_power(self, seed: u64) -> Self {
         let directory = self.kill();
         directory.lose_power(seed).unwrap();
         Self::on(directory)
@@ -509,7 +509,7 @@ fn mapped_file_keeps_old_bytes_when_its_sync_fails_or_lies() {
     }
 }
 
-const RANDOM_CALLS: &str = "open x|y a|b|d/a rw create; open x|y a|b rw create append|trunc|dsync;
+pub(crate) const RANDOM_CALLS: &str = "open x|y a|b|d/a rw create; open x|y a|b rw create append|trunc|dsync;
     write x|y p|q*700|r*5000; pwrite x|y s|t*4096 0|4095|9000; resize x|y 0|5|7000; fsync x|y; mkdir d|e;
     rmdir d|e; syncdir .|d|e; unlink a|b|d/a; rename a|b|d|e|d/a a|b|d|e|e/a; link a|b b|d/a; chmod a|d 700";
 

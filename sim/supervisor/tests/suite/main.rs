@@ -25,6 +25,8 @@ mod snapshots;
 #[cfg(supervised)]
 mod sockets;
 #[cfg(supervised)]
+mod story;
+#[cfg(supervised)]
 mod support;
 
 #[cfg(not(supervised))]

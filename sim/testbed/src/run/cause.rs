@@ -80,7 +80,31 @@ fn last_words(log: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use netsplit::{NodeId, Span, kv};
+    use netsplit_checkers::history::History;
+
     use super::*;
+    use crate::kv_mode::KvMode;
+
+    #[test]
+    fn power_loss_is_part_of_the_cause_only_between_the_operations() {
+        let second = |count| Time::ZERO + Span::secs(count);
+        let mut history = History::<KvMode>::default();
+        let write = history.invoke(
+            second(2),
+            NodeId::client(1),
+            kv::Request::Delete(kv::Key(0)),
+        );
+        let violation = Violation {
+            broken: "linearizable",
+            at: second(4),
+            evidence: "a read has missed #0".to_owned(),
+        };
+        let cause = |power, lost| of_programs(&violation, history.erased(), &[second(power)], lost);
+        assert_eq!(cause(1, &[]), "wrong answer");
+        assert_eq!(cause(3, &[]), "wrong answer across a power loss");
+        assert_eq!(cause(5, std::slice::from_ref(&write)), "lost write");
+    }
 
     #[test]
     fn exits_have_one_cause_if_only_numbers_differ() {

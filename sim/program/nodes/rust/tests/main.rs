@@ -1,6 +1,7 @@
 //! The modes `program` and `system`, and `maelstrom test`, with real nodes under the supervisor. Where that does not work, there are no tests.
 
 mod commands;
+mod explanations;
 mod extends;
 mod faults;
 mod folder;
@@ -55,6 +56,7 @@ fn main() -> ExitCode {
         misbehaviour::all,
         operators::all,
         commands::all,
+        explanations::all,
         extends::all,
         stopped::all,
         supervision::all,

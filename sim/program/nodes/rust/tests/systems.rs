@@ -53,7 +53,7 @@ pub(crate) const RUN: &str = "run store.toml";
 pub(crate) const TRACE: &str = "replay store.toml --trace";
 pub(crate) const NO_FAULTS: &str = "fault = []";
 pub(crate) const SERVE: &str = "command = \"server serve\"";
-const NO_SYNC: (&str, &str) = ("server serve", "server serve no-sync");
+pub(crate) const NO_SYNC: (&str, &str) = ("server serve", "server serve no-sync");
 pub(crate) const POWER_LOSS: (&str, &str) = (
     NO_FAULTS,
     "fault = [{ at = '300ms', every = '300ms', for = '20ms', power_loss = 'n1' }]",

@@ -136,6 +136,9 @@ impl Disk {
             let former = back.iter().position(|it| it.1 == inode);
             let loss = match former.map(|it| back.remove(it)) {
                 Some((former, ..)) => Loss::Rename(former.clone(), why),
+                None if back.extract_if(.., |it| it.0 == path).count() > 0 => {
+                    Loss::Replacement(size, why)
+                }
                 None => Loss::Name(size, why),
             };
             losses.push((path.clone(), loss));
