@@ -109,6 +109,14 @@ impl Accusation {
         lost.or(missed).copied()
     }
 
+    /// Index of the step in which the last missing write has ended.
+    fn acknowledged(&self, steps: &Steps) -> Option<usize> {
+        let writes = self.lost.iter().copied().chain(self.first_write(steps));
+        writes
+            .filter_map(|it| Some(steps.operations[&it].ended.as_ref()?.0))
+            .max()
+    }
+
     /// The losses in its window. Those come first that undo what was done nearest to the first write.
     fn losses_between(&self, steps: &Steps) -> Vec<usize> {
         let write = self
@@ -119,6 +127,9 @@ impl Accusation {
                 .clone()
                 .filter(|it| steps.all[*it].has(LineKind::Loss)),
         );
+        // Every power loss takes some bytes that were written just before. Those cannot have held an earlier write.
+        let acknowledged = self.acknowledged(steps);
+        losses.retain(|it| !steps.all[*it].is_partial || steps.all[*it].undoes <= acknowledged);
         losses.sort_by_key(|it| {
             steps.all[*it]
                 .undoes
@@ -147,10 +158,11 @@ impl Accusation {
         let (acknowledger, first) = (self.acknowledger(steps), self.first_write(steps)?);
         let losers = Vec::from_iter(self.losses.iter().map(|it| &steps.all[*it].node));
         let mut suspects = [acknowledger, answerer].into_iter().flatten();
-        if let Some(server) = suspects
-            .find(|it| losers.contains(it))
-            .or(losers.first().copied())
-        {
+        let mut losses = self.losses.iter().map(|it| &steps.all[*it]);
+        let other = losses
+            .find(|it| it.undoes <= self.acknowledged(steps))
+            .map(|it| &it.node);
+        if let Some(server) = suspects.find(|it| losers.contains(it)).or(other) {
             return Some((
                 server.clone(),
                 format!("whose disk lost data after #{first}"),

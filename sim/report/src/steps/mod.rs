@@ -74,6 +74,8 @@ pub struct Step {
     pub state: Option<String>,
     /// For a loss, the index of the step whose work it has undone.
     pub undoes: Option<usize>,
+    /// For a loss, whether the beginning of the file is whole.
+    is_partial: bool,
     /// Whether it does more than keep time and exchange heartbeats, or a step that does has caused it.
     is_busy: bool,
 }

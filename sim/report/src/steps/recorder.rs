@@ -247,6 +247,7 @@ impl Recorder {
                 (bytes, offset) => bytes.is_none() && offset.is_none(),
             };
             self.steps.all[step].undoes = changes.iter().rfind(is_undone).map(|it| it.0);
+            self.steps.all[step].is_partial = offset > Some(0);
             return;
         }
         if let Some(former) = former {
