@@ -156,7 +156,7 @@ pub(super) fn table(mut files: Vec<FileState>, has_power: bool) -> String {
     };
     let (all, mut synced) = (files.len(), 0..);
     files.retain(|it| !is_synced(it) || synced.next() < Some(MOST_SYNCED_FILES));
-    let _ = write!(text, "\n  {:>12}  {:>12}  name", "durable", "volatile");
+    let _ = write!(text, "\n  {:<12}  {:<12}  name", "durable", "volatile");
     for file in &files {
         let size = |size: Option<u64>| size.map_or("-".to_owned(), |it| format!("{it} B"));
         let remark = match (file.size, file.durable_size, file.changed_bytes) {
@@ -172,7 +172,7 @@ pub(super) fn table(mut files: Vec<FileState>, has_power: bool) -> String {
         let (durable, volatile) = (size(file.durable_size), size(file.size));
         let _ = write!(
             text,
-            "\n  {durable:>12}  {volatile:>12}  {}{remark}",
+            "\n  {durable:<12}  {volatile:<12}  {}{remark}",
             shown(&file.path)
         );
     }

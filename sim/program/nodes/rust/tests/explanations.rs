@@ -65,7 +65,7 @@ fn state_has_the_durable_and_the_volatile_size_of_each_file() {
     let state = store(&[NO_SYNC]).expect(command, 0, &[]);
     assert_order(
         &state,
-        &["durable", "volatile", " 0 B ", " B  log: not synced"],
+        &["durable", "volatile", " 0 B ", " B ", "log: not synced"],
     );
     store(&[NO_NAME_SYNC]).expect(command, 0, &["log: its directory is not synced"]);
 }
