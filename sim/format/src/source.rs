@@ -15,6 +15,17 @@ pub struct Source {
 }
 
 impl Source {
+    /// The scenario that a path stands for if it is that of a compose file: one that names it.
+    pub fn of_compose_file(path: &std::path::Path) -> Option<Source> {
+        let extension = path.extension()?.to_ascii_lowercase();
+        let name = quoted(&path.file_name()?.to_string_lossy());
+        let text = format!(
+            "mode = \"system\"\nseeds = \"0..1\"\nduration = \"10s\"\n\n[options]\ncompose = {name}\n"
+        );
+        (extension == "yaml" || extension == "yml")
+            .then(|| Source::new(path.display().to_string(), text))
+    }
+
     /// A text with its path.
     pub fn new(path: impl Into<String>, text: impl Into<String>) -> Source {
         Source {
@@ -68,6 +79,11 @@ impl ScenarioError {
     pub fn misconfiguration(mut self) -> ScenarioError {
         self.0.is_misconfiguration = true;
         self
+    }
+
+    /// Whether it is about this text.
+    pub fn is_in(&self, source: &Source) -> bool {
+        self.0.source.name() == source.path && *self.0.source.inner() == source.text
     }
 
     /// Whether it warns of settings with which a correct protocol can fail.

@@ -26,8 +26,11 @@
 //! | `host/`, [`clients`], `templates` | their processes in the world; the protocols in which they are asked; Jinja |
 
 pub mod clients;
+mod compose;
+mod container;
 mod date;
 mod file;
+mod harness;
 mod host;
 mod identity;
 mod known;

@@ -7,6 +7,7 @@ use netsplit_testbed::generate::{BlackBox, Overrides, parts_of};
 use netsplit_testbed::modes::AnyMode;
 use netsplit_testbed::run::executed::Executed;
 use netsplit_testbed::run::kept;
+use netsplit_testbed::run::tested::Properties;
 use netsplit_testbed::run::{Run, Runnable, Verdict};
 use netsplit_testbed::scenario::ScenarioError;
 use netsplit_testbed::world::GracefulStops;
@@ -66,6 +67,9 @@ pub struct SeedResult {
     /// Operations that each guarantee judged, and faults that struck; none if a violation ended the run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tested: Option<SeedCoverage>,
+    /// What its guests have asserted.
+    #[serde(default, skip_serializing_if = "Properties::is_empty")]
+    pub properties: Properties,
     /// Pairs of events that happened close together.
     #[serde(skip)]
     pub event_pairs: EventPairs,
@@ -117,6 +121,7 @@ impl SeedResult {
             parts: Vec::new(),
             goals: Vec::new(),
             tested: None,
+            properties: Properties::default(),
             event_pairs: EventPairs::default(),
             usage: GuaranteeUsage::default(),
             graceful_stops: GracefulStops::default(),
@@ -201,6 +206,7 @@ impl SeedResult {
                 .majority_outage
                 .map(|it| it.lasted.as_nanos() / 1_000_000),
             parts: parts_of(&scenario.source().text),
+            properties: run.tested.properties,
             goals: run.goals,
             executed: run.executed,
             event_pairs: run.event_pairs,

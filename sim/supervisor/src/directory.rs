@@ -10,7 +10,7 @@ use std::sync::{Arc, LazyLock, Mutex, MutexGuard, OnceLock, PoisonError};
 use tempfile::TempDir;
 
 use crate::system::{self, Ledger};
-use crate::{DiskAccess, DiskFault, FileEvent, FileState, Harm, SyncId};
+use crate::{DiskAccess, DiskFault, FileEvent, FileState, Harm, Root, SyncId};
 
 /// How the names of these directories begin. Guests do not see such names.
 pub(crate) const PREFIX: &str = "netsplit-node-";
@@ -76,6 +76,16 @@ impl Directory {
     /// Makes the disk keep what ext4 keeps, which is more than POSIX asks for.
     pub fn follow_ext4(&self) {
         self.ledger().follow_ext4();
+    }
+
+    /// Lets its guests see this root in place of the machine's files. Call it while no guest runs.
+    pub fn set_root(&self, root: Root) {
+        self.ledger().set_root(root);
+    }
+
+    /// Makes a durable folder with this mode at an absolute path of the guest, unless something is there.
+    pub fn ensure_folder(&self, path: &Path, mode: u32) -> io::Result<()> {
+        system::ensure_folder(self, path, mode)
     }
 
     /// Makes a durable folder at an absolute path of the guest, which hides what the machine has there.

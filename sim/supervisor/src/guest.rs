@@ -30,6 +30,11 @@ pub enum Pace {
     Stopped,
 }
 
+/// The file to which guests write the lines of Antithesis' SDKs. Their environment names it.
+pub const SDK_FILE: &str = "/dev/netsplit/sdk.jsonl";
+/// The same for the operations of a history.
+pub const HISTORY_FILE: &str = "/dev/netsplit/history.jsonl";
+
 /// A command that runs beside a guest's program, by its process id.
 pub type CommandId = i32;
 
@@ -109,6 +114,16 @@ impl Guest {
     /// its stderr, and ends with it at the latest.
     pub fn run_command(&mut self, program: &Program) -> Result<CommandId, StartError> {
         within(|| self.machine.run_command(&program.0))
+    }
+
+    /// Kills a command, with the processes of its group. It ends in the next step.
+    pub fn kill_command(&mut self, id: CommandId) {
+        within(|| self.machine.kill_command(id));
+    }
+
+    /// Takes what the guest has written to [`SDK_FILE`] and to [`HISTORY_FILE`].
+    pub fn take_reports(&mut self) -> [Vec<u8>; 2] {
+        self.machine.take_reports()
     }
 
     /// Takes the commands that have ended.

@@ -29,6 +29,8 @@ impl Ledger {
 
     pub(crate) fn expect_names(&mut self) {}
 
+    pub(crate) fn set_root(&mut self, _root: crate::Root) {}
+
     pub(crate) fn add_disk(&mut self) {}
 
     pub(crate) fn follow_ext4(&mut self) {}
@@ -80,6 +82,10 @@ pub(crate) fn put_folder(_: &Directory, _path: &Path) -> io::Result<()> {
     Err(io::Error::other(StartError::OtherSystem))
 }
 
+pub(crate) fn ensure_folder(_: &Directory, _path: &Path, _mode: u32) -> io::Result<()> {
+    Err(io::Error::other(StartError::OtherSystem))
+}
+
 pub(crate) fn put_file(_: &Directory, _path: &Path, _bytes: &[u8]) -> io::Result<()> {
     Err(io::Error::other(StartError::OtherSystem))
 }
@@ -106,6 +112,10 @@ impl Executable {
         _arguments: Vec<OsString>,
         _working_directory: &Path,
     ) -> Result<Self, StartError> {
+        Err(StartError::OtherSystem)
+    }
+
+    pub(crate) fn rooted(_command: &crate::RootedCommand) -> Result<Self, StartError> {
         Err(StartError::OtherSystem)
     }
 
@@ -153,6 +163,8 @@ impl Machine {
         set_costs(&mut Self, u64, u64);
         busy_until(&Self) -> u64;
         run_command(&mut Self, &Executable) -> Result<CommandId, StartError>;
+        kill_command(&mut Self, CommandId);
+        take_reports(&mut Self) -> [Vec<u8>; 2];
         take_ended_commands(&mut Self) -> Vec<(CommandId, Ending)>;
         acknowledge(&mut Self, &dyn Fn(ConnectionId) -> usize);
         kill_all(&mut Self);

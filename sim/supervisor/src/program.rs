@@ -5,7 +5,7 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use crate::{StartError, system};
+use crate::{RootedCommand, StartError, system};
 
 /// A program that can be started any number of times, on any thread. Clones are cheap.
 #[derive(Clone, Debug, Hash)]
@@ -26,6 +26,11 @@ impl Program {
             .collect();
         system::Executable::new(command.as_ref(), arguments, working_directory.as_ref())
             .map(|found| Self(Arc::new(found)))
+    }
+
+    /// A program for a directory that has a [`Root`](crate::Root). Only its start shows whether that has it.
+    pub fn rooted(command: &RootedCommand) -> Result<Self, StartError> {
+        system::Executable::rooted(command).map(|found| Self(Arc::new(found)))
     }
 
     /// The file that a name without a slash stands for in `PATH`.

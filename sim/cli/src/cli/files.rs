@@ -30,7 +30,7 @@ const LARGEST_SCENARIO_BYTES: u64 = 4 << 20;
 
 /// Text of a scenario.
 pub(crate) fn file(path: &Path) -> Result<Source, Report> {
-    read(path, InputLimit::SCENARIO)
+    Source::of_compose_file(path).map_or_else(|| read(path, InputLimit::SCENARIO), Ok)
 }
 
 /// Text of a file, or of standard input. Its content shows how it is encoded.
@@ -151,6 +151,15 @@ fn is_scenario(path: &Path) -> bool {
         text.lines().any(sets_mode) && (is_toml(path) || text.parse::<toml::Table>().is_ok())
     };
     // A TOML file that cannot be read is no earlier output.
+    let is_compose = |source: Source| {
+        source
+            .text
+            .lines()
+            .any(|line| line.starts_with("services:"))
+    };
+    if Source::of_compose_file(path).is_some() {
+        return read(path, InputLimit::SCENARIO).is_ok_and(is_compose);
+    }
     (is_toml(path) || is_small)
         && file(path).map_or(is_toml(path), |source| has_scenario(&source.text))
 }

@@ -275,6 +275,19 @@ impl Testbed<'_> {
     /// Prints what stands below the table.
     fn print_findings(rows: &[(&dyn Runnable, Summary)], failures: &str, args: &RunArgs) {
         print(&verdict::losses(rows));
+        for (scenario, summary) in rows
+            .iter()
+            .filter(|row| !row.1.tested.properties.is_empty())
+        {
+            let (title, table) = (
+                verdict::title(scenario.source()),
+                summary.tested.properties.table(),
+            );
+            print(&format!(
+                "\n{title}, by the number of seeds:\n{}\n",
+                table.join("\n")
+            ));
+        }
         if args.verbose {
             print(&tested::verbose(rows));
         }

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 
 use netsplit::{SortedMap, Span};
 use netsplit_testbed::run::Verdict;
+use netsplit_testbed::run::tested::Properties;
 use netsplit_testbed::world::event_pairs::EventPairs;
 use netsplit_testbed::world::{GracefulStops, RECOVERS};
 
@@ -78,6 +79,8 @@ pub(super) struct SweepSummary {
     pub(super) event_pairs: EventPairs,
     /// What the scenarios have tested. Not every stored result says.
     pub(super) coverage: Coverage,
+    /// What the guests of all runs have asserted.
+    properties: Properties,
     /// Graceful stops of all runs. Stored results have none.
     graceful_stops: GracefulStops,
     /// The scenarios with each shape and motif.
@@ -111,6 +114,7 @@ impl SweepSummary {
         swept
             .majority_outage_ms
             .inspect(|it| self.outages[1].add(swept.seed, *it));
+        self.properties.add(&swept.properties);
         self.event_pairs.merge(&swept.event_pairs);
         if let Some(tested) = &swept.tested {
             self.coverage.add(tested);
@@ -192,10 +196,15 @@ impl SweepSummary {
     }
 
     /// The reasons why the sweep proves nothing, whatever the verdicts of its seeds are.
-    fn missing_evidence(&self) -> Vec<&str> {
+    fn missing_evidence(&self) -> Vec<String> {
         match (self.runs, self.violated) {
-            (0, _) => vec!["no scenario was run"],
-            (_, 0) => Vec::from_iter(self.coverage.missing_evidence().map(String::as_str)),
+            (0, _) => vec!["no scenario was run".to_owned()],
+            (_, 0) => Vec::from_iter(
+                self.coverage
+                    .missing_evidence()
+                    .cloned()
+                    .chain(self.properties.unmet()),
+            ),
             _ => Vec::new(),
         }
     }
@@ -263,6 +272,7 @@ impl SweepSummary {
         }
         let killed = GracefulStops::warning([self.graceful_stops]);
         lines.extend(killed.map(|warning| format!("  warning: {warning}")));
+        lines.extend(self.properties.table());
         lines.join("\n") + "\n"
     }
 

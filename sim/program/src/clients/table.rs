@@ -141,6 +141,26 @@ pub(crate) struct Chosen {
     pub(crate) program: Option<(&'static str, Words)>,
 }
 
+impl Chosen {
+    /// That of a system without clients.
+    pub(crate) fn none() -> Chosen {
+        struct Idle;
+        impl super::Client for Idle {
+            fn invoke(&mut self, _: &netsplit_histories::Op, io: &mut Io<'_>) {
+                io.end(Answer::Unsupported, "the system has no clients");
+            }
+
+            fn on_input(&mut self, _: super::Input, _: &mut Io<'_>) {}
+        }
+        Chosen {
+            start: std::sync::Arc::new(|_| Box::new(Idle)),
+            is_driver: false,
+            port: None,
+            program: None,
+        }
+    }
+}
+
 impl Table<'_> {
     /// The value of a key of the client.
     pub(super) fn get<T: DeserializeOwned + Default>(&self, key: &str) -> T {

@@ -57,7 +57,7 @@ impl Hosted {
         let lives = run.starts.entry(id).or_default();
         let mut life = Life {
             program: command.program.clone(),
-            node: id,
+            hostname: run.system.hostname(id),
             address: run.nodes[&id].address,
             number: std::mem::replace(lives, *lives + 1),
             seed: run.seed,
@@ -98,7 +98,7 @@ impl Hosted {
         } else {
             run.call_cpu
         };
-        let stepped = self.node.step(Turn {
+        let mut stepped = self.node.step(Turn {
             clock: clock(now),
             pace: match host.slowdown {
                 _ if host.is_paused => Pace::Stopped,
@@ -119,6 +119,7 @@ impl Hosted {
         let was_busy = was_busy.max(now.mono);
         run.add_work(id, busy_until.max(was_busy).since(was_busy));
         (id, now.mono, &stepped.stdout, &stepped.stderr).hash(&mut run.digest);
+        run.take_reports(id, std::mem::take(&mut stepped.reports), out);
         if stepped.is_interrupted {
             let first = || format!("the first such thread was on {id}");
             run.interruption.get_or_insert_with(first);
@@ -148,6 +149,7 @@ impl Hosted {
     /// Kills the guest, and adds to the run what only it knows. Returns the end of its log.
     pub(super) fn retire(self, run: &mut Run) -> String {
         let remains = self.node.retire();
+        run.assertions.end_life(self.id);
         run.digest.write_u64(remains.path_digest);
         run.reports.add(self.id, remains.report, remains.has_ended);
         *run.stops.entry(self.id).or_default() += remains.stops;

@@ -6,7 +6,6 @@ use std::io;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::rc::Rc;
 
-use netsplit::NodeId;
 use netsplit_supervisor::{
     Arrival, Clock, CommandId, ConnectionId, Departure, Directory, DiskAccess, Ending, Guest,
     Network, Pace, Program, Report, Segment, Start, SyncId,
@@ -22,7 +21,7 @@ pub(crate) struct Node(Rc<RefCell<Recorded>>);
 #[derive(Hash)]
 pub(super) struct Life {
     pub(super) program: Program,
-    pub(super) node: NodeId,
+    pub(super) hostname: String,
     pub(super) address: Ipv4Addr,
     pub(super) seed: u64,
     pub(super) number: u32,
@@ -49,6 +48,7 @@ pub(super) struct Stepped {
     pub(super) busy_until_ns: [u64; 2],
     pub(super) stdout: Vec<u8>,
     pub(super) stderr: Vec<u8>,
+    pub(super) reports: [Vec<u8>; 2],
     pub(super) departures: Vec<Departure>,
     pub(super) accesses: Vec<DiskAccess>,
     pub(super) ended_commands: Vec<(CommandId, Ending)>,
@@ -88,6 +88,7 @@ fn step(real: &mut Real, turn: &Turn) -> Option<Stepped> {
         busy_until_ns: [was_busy, guest.busy_until_ns()],
         stdout: guest.take_stdout(),
         stderr: guest.take_stderr(),
+        reports: guest.take_reports(),
         departures: guest.take_departures(),
         accesses: real.directory.take_accesses(),
         ended_commands: guest.take_ended_commands(),
@@ -99,7 +100,10 @@ fn step(real: &mut Real, turn: &Turn) -> Option<Stepped> {
         Departure::Segment(_, Segment::Data(bytes)) | Departure::Datagram(.., bytes) => bytes.len(),
         _ => 0,
     });
-    real.moved_bytes += (sent.sum::<usize>() + stepped.stdout.len() + stepped.stderr.len()) as u64;
+    real.moved_bytes += (sent.sum::<usize>()
+        + stepped.stdout.len()
+        + stepped.stderr.len()
+        + stepped.reports.iter().map(Vec::len).sum::<usize>()) as u64;
     Some(stepped)
 }
 
@@ -142,7 +146,7 @@ impl Node {
 
     pub(super) fn start(&self, life: Life) -> Result<(), String> {
         self.call(life, |real, life| {
-            let start = Start::new(life.seed, life.node.to_string(), life.clock)
+            let start = Start::new(life.seed, &life.hostname, life.clock)
                 .life(life.number)
                 .directory(&real.directory)
                 .network(Network::new(life.address))
@@ -230,6 +234,12 @@ impl Node {
                 .run_command(program);
             spoiling(real, result)
         })
+    }
+
+    pub(super) fn kill_command(&self, id: CommandId) {
+        self.call(id, |real, id| {
+            real.guest.as_mut().map(|guest| guest.kill_command(*id))
+        });
     }
 
     /// Kills its guest.

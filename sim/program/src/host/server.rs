@@ -1,6 +1,7 @@
 //! A real server as a process of the world: it is installed and started, tells its role by its log, and ends.
 
 mod checks;
+mod harness;
 mod operations;
 
 use std::collections::BTreeMap;
@@ -15,9 +16,11 @@ use netsplit::{
 use netsplit_supervisor::{CommandId, Ending};
 use netsplit_testbed::random::{Key, Purpose, Stream};
 
+use self::harness::{POLL_INTERVAL, RunningTest};
 use super::hosted::{Hosted, clock};
 use super::links::{Links, Owner};
 use super::storage::{Storage, Written};
+use crate::container::service::Restart;
 use crate::output::{Lines, each_line, trace_note};
 use crate::system::description::Description;
 use crate::system::installation::Installation;
@@ -60,6 +63,11 @@ pub(crate) struct Server {
     /// The signals that operators have sent it in this life, and their commands that run.
     signals: Vec<u8>,
     operations: BTreeMap<CommandId, String>,
+    /// Its test commands that run, and its health check if that does.
+    tests: BTreeMap<CommandId, RunningTest>,
+    health_check: Option<CommandId>,
+    /// Whether it has listened in this life.
+    has_listened: bool,
     /// Whether its disk has refused a write or a sync in this life.
     has_disk_error: bool,
     draws: Stream,
@@ -68,6 +76,11 @@ pub(crate) struct Server {
 impl Server {
     pub(crate) fn failure(&self) -> Option<InvariantViolation> {
         self.shared.borrow().failure.clone()
+    }
+
+    /// What keeps the test commands from their end, if anything does.
+    pub(crate) fn unfinished_tests(&self) -> Option<String> {
+        self.shared.borrow().composer.as_ref()?.unfinished()
     }
 
     pub(crate) fn is_starting(&self) -> bool {
@@ -120,6 +133,7 @@ impl Server {
         }
         if is_server {
             out.note(STARTS);
+            self.await_health(out);
             if let Some(version) = &self.installation.version {
                 trace_note(format_args!("has the version {}", printable(version, 200)));
             }
@@ -143,9 +157,11 @@ impl Server {
         let storage = run.storages.get_mut(&self.me);
         let guest = self.hosted.as_ref().map(|it| &it.node);
         match input {
+            Input::Fired(Timer::Poll) => return self.poll(run, out),
+            Input::Fired(Timer::Health) => return self.check_health(run, out),
             Input::Fired(_) => {
                 if let Phase::Waiting(first) = self.phase {
-                    match run.waiting.contains(&self.me) {
+                    match run.is_waiting(self.me) {
                         true => out.arm(Timer::Wake(Owner::Main), WAITING_INTERVAL),
                         false => self.phase = Phase::Starting(first),
                     }
@@ -170,7 +186,12 @@ impl Server {
             Input::Failed(_) => return false,
             Input::Quit => {
                 self.is_asked_to_stop = true;
-                let signal = self.system.class(self.me).stop_signal.number();
+                let own = self
+                    .installation
+                    .container
+                    .as_ref()
+                    .and_then(|container| container.stop_signal);
+                let signal = own.unwrap_or(self.system.class(self.me).stop_signal.number());
                 guest.map_or_else(|| out.stop("was asked to stop"), |it| it.signal(signal));
             }
             input => {
@@ -206,9 +227,15 @@ impl Server {
             .and_then(|it| it.report(accesses, out));
         hosted.send(run, &mut self.links, &mut output, out);
         self.has_disk_error |= refused.is_some();
-        self.end_operations(run, output.ended_commands);
         for (stream, bytes) in [output.stdout, output.stderr].into_iter().enumerate() {
             self.read_log(run, stream, bytes, output.ending.is_some(), out);
+        }
+        self.end_operations(run, output.ended_commands, out);
+        if self.installation.container.is_some() && !self.has_listened {
+            self.has_listened = self
+                .hosted
+                .iter()
+                .any(|hosted| !hosted.node.listening_ports().is_empty());
         }
         if self.is_listening() {
             self.become_ready(run, out);
@@ -223,8 +250,10 @@ impl Server {
 
     /// Whether it has just begun to listen, and so is ready unless its log says when.
     fn is_listening(&self) -> bool {
-        let patterns = &self.installation.patterns;
-        if !self.is_starting() || patterns.iter().any(|it| it.event == IS_READY) {
+        if !self.is_starting()
+            || self.installation.has_ready_line()
+            || self.installation.health.is_some()
+        {
             return false;
         }
         let port = (self.system.client.port).filter(|_| self.system.asked.contains(&self.me));
@@ -304,13 +333,30 @@ impl Server {
         }
         out.note(EXITS);
         run.complaints.insert(me, format!("{me} {ending}{log}"));
+        run.composer
+            .iter_mut()
+            .for_each(|composer| composer.on_down(me));
         let is_starting = self.is_starting();
+        let restart = self
+            .system
+            .services
+            .get(&me)
+            .map_or(Restart::Never, |service| service.restart);
+        let is_job = self.installation.container.is_some() && !self.has_listened;
         match run.storages.get_mut(&me) {
             _ if *ending == Ending::EndlessLoop => {
                 run.fail(KEEPS_RUNNING, format!("{me} {ending}{log}"));
             }
             _ if self.has_disk_error => self.links.stop("exited after an error of its disk", out),
             _ if self.is_ended_by_operator(ending) => self.links.stop("ended after a signal", out),
+            _ if restart == Restart::Always || restart == Restart::OnFailure && !is_clean => {
+                self.links.stop("exited", out)
+            }
+            _ if is_clean && is_job => {
+                self.phase = Phase::Left;
+                run.completed.insert(me);
+                run.on_ready(me);
+            }
             _ if is_clean && !is_starting => {
                 self.phase = Phase::Left;
                 run.quitters.extend((!run.has_commanded).then_some(me));
@@ -356,6 +402,9 @@ impl Process for Server {
             system: run.system.clone(),
             signals: Vec::new(),
             operations: BTreeMap::new(),
+            tests: BTreeMap::new(),
+            health_check: None,
+            has_listened: false,
             phase: Phase::Starting(0),
             hosted: None,
             links: Links::new(me, of_links),
@@ -367,12 +416,16 @@ impl Process for Server {
         };
         server.follow_address(run, out);
         match server.prepare_disk(run, out) {
-            Ok(first) if run.waiting.contains(&me) => server.phase = Phase::Waiting(first),
+            Ok(_) if run.completed.contains(&me) => server.phase = Phase::Left,
+            Ok(first) if run.is_waiting(me) => server.phase = Phase::Waiting(first),
             Ok(first) => server.phase = Phase::Starting(first),
             Err(error) => run.give_up(format!("the files of {me} cannot be written: {error}")),
         }
         // A process that stops in this step would stay down, and a fault at time 0 keeps the program from starting at all.
         out.arm(Timer::Wake(Owner::Main), Span::micros(1));
+        if server.polls(run) {
+            out.arm(Timer::Poll, POLL_INTERVAL);
+        }
         server
     }
 
@@ -404,7 +457,16 @@ impl Drop for Server {
         let Ok(mut run) = self.shared.try_borrow_mut() else {
             return;
         };
-        run.starting.remove(&self.me);
+        // A container may exit until those that it needs have started.
+        if self.installation.container.is_none() || run.is_open() {
+            run.starting.remove(&self.me);
+        }
+        if !run.completed.contains(&self.me) {
+            run.unready.insert(self.me);
+        }
+        run.composer
+            .iter_mut()
+            .for_each(|composer| composer.on_down(self.me));
         if let Some(hosted) = self.hosted.take() {
             let (me, ports) = (
                 self.me,

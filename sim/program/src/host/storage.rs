@@ -169,6 +169,20 @@ impl Storage {
 
     /// Writes the files of an installation. One whose text is the same as before keeps what the server has made of it.
     pub(super) fn put_files(&mut self, server: &Installation) -> Result<(), String> {
+        if let Some(container) = &server.container {
+            // A new disk has no files yet.
+            self.node.change_files(
+                (container.files.clone(), self.files.is_empty()),
+                |directory, (files, is_new)| {
+                    directory.set_root(files.root.clone());
+                    if *is_new {
+                        files.put(directory)
+                    } else {
+                        Ok(())
+                    }
+                },
+            )?;
+        }
         let new = server.files.iter().filter(|it| !self.files.contains(it));
         self.node
             .change_files(Vec::from_iter(new.cloned()), |directory, files| {

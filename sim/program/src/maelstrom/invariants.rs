@@ -10,6 +10,8 @@ netsplit::invariants! {
     answers_init as ANSWERS_INIT: "a node answers `init` within 10s, and then `topology` too",
     keeps_running as KEEPS_RUNNING: "a node does not exit or crash",
     no_endless_loop as NO_ENDLESS_LOOP: "a node waits now and then, for input or for time to pass",
+    assertion: "no assertion that a node reports through an SDK of Antithesis is false",
+    history: "the history that nodes write to `$NETSPLIT_HISTORY` keeps its model",
     bounded_messages as BOUNDED_MESSAGES: "the nodes make no storm of messages",
 }
 

@@ -203,6 +203,7 @@ impl run::Session<Maelstrom> for Session {
                 violation.evidence.extend(line);
             }
         }
+        self.assertions.judge(run, "");
         let trouble = self.trouble.as_deref();
         self.reports.qualify(run, trouble, self.is_repeatable);
     }

@@ -22,6 +22,7 @@ use super::mode::{Formatted, Maelstrom, Timer, node_id};
 use super::session::{Session, Shared};
 use super::topology::node_list;
 use crate::date::Date;
+use crate::harness::assertions::{ASSERTION, Reported};
 use crate::output::{Lines, Log, each_line, trace_exchange};
 use crate::text::printable;
 
@@ -259,6 +260,15 @@ impl Server {
                 log.extend(&stderr[..stderr.len().min(MOST_LOG_BYTES - log.len())]);
             }
             self.log.add(stderr);
+            let (reports, name) = (guest.take_reports(), format!("n{}", self.number));
+            for reported in session
+                .assertions
+                .take((NodeId::server(self.number), &name), reports)
+            {
+                if let Reported::Failure(evidence) = reported {
+                    session.fail(ASSERTION, evidence);
+                }
+            }
             // The last words of a program that crashes are often no message, and the crash is the cause.
             if let Some(ending) = ending {
                 return self.on_end(session, &ending, stdout);

@@ -17,6 +17,7 @@ use super::message::{Address, Message};
 use super::options::Options;
 use super::record::{NetworkCounts, Outcomes};
 use super::services::Services;
+use crate::harness::assertions::Assertions;
 use crate::supervised::Reports;
 
 /// Messages that every run may send, and how many more for each simulated second. See [`Session::allowance`].
@@ -79,6 +80,7 @@ pub(crate) struct Session {
     /// For each type of request that has never succeeded, what happened to the last one; none once one has.
     pub(crate) last_errors: BTreeMap<&'static str, Option<String>>,
     pub(crate) reports: Reports,
+    pub(crate) assertions: Assertions,
     /// How often each node has stopped for its supervisor, over all its lives.
     pub(crate) stops: BTreeMap<u32, u64>,
     pub(crate) is_repeatable: bool,
@@ -117,6 +119,7 @@ impl Session {
             last_errors: BTreeMap::new(),
             reports: Reports::default(),
             stops: BTreeMap::new(),
+            assertions: Assertions::default(),
             is_repeatable: true,
             is_plain: false,
             recording: None,

@@ -12,11 +12,14 @@ use netsplit_testbed::Source;
 use netsplit_testbed::scenario::{ScenarioError, Setup, Vocabulary};
 use toml::Spanned;
 
+use super::completion::{self, Composed};
 use super::installation::Installation;
 use super::options::{Class, Options};
 use crate::clients::driver::Drivers;
 use crate::clients::table::{Chosen, Table};
-use crate::file::{error_at, folder_of, invalid};
+use crate::container::service::Service;
+use crate::file::{error_at, invalid};
+use crate::harness::composer::Test;
 use crate::host::programs::{Command, DIRECTORY};
 use crate::templates::{self, Node, Variables, fixed};
 use crate::values::Words;
@@ -32,6 +35,9 @@ pub(crate) struct Description {
     pub(super) source: Source,
     /// They have their first addresses.
     pub(crate) nodes: Nodes,
+    /// The compose file, and the service of each node that comes from it.
+    pub(super) composed: Option<Composed>,
+    pub(crate) services: BTreeMap<NodeId, Service>,
     /// The installation of each version.
     pub(crate) servers: BTreeMap<NodeId, Vec<Arc<Installation>>>,
     /// The servers that clients ask.
@@ -60,7 +66,9 @@ fn asked_servers(
     nodes: &BTreeMap<NodeId, Node>,
 ) -> Result<Vec<NodeId>, ScenarioError> {
     let (asks, classes) = (options.client.asks.names(), &options.nodes);
-    if asks.iter().any(|it| !classes.contains_key(*it)) || classes.len() > 1 && asks.is_empty() {
+    let has_choice =
+        classes.values().filter(|class| !class.is_driver).count() > 1 && !options.is_autonomous();
+    if asks.iter().any(|it| !classes.contains_key(*it)) || has_choice && asks.is_empty() {
         let names = crate::text::joined(classes.keys(), ", ");
         let help = format!(
             "set it to the class whose servers the clients ask, or to a list of several: {names}"
@@ -68,18 +76,49 @@ fn asked_servers(
         return Err(invalid(source, &["client", "asks"], help));
     }
     let servers = nodes.values().filter(|node| !node.id.is_client());
-    let asked = servers.filter(|node| asks.is_empty() || asks.contains(&&*node.class));
+    let asked = servers.filter(|node| {
+        asks.is_empty() && !classes[&*node.class].is_driver || asks.contains(&&*node.class)
+    });
     Ok(asked.map(|node| node.id).collect())
+}
+
+/// The first byte of all addresses. A guest reaches only those that have its own.
+fn first_byte(
+    composed: Option<&Composed>,
+    services: &BTreeMap<NodeId, Service>,
+) -> Result<u8, ScenarioError> {
+    let mut fixed = services
+        .values()
+        .filter_map(|service| Some((service, service.address?.octets()[0])));
+    let first = fixed.next().map_or(10, |(_, first)| first);
+    match composed.zip(fixed.find(|(_, own)| *own != first)) {
+        Some((composed, (service, _))) => {
+            let error = composed.project.error(
+                service,
+                "networks",
+                "this `ipv4_address` cannot be simulated",
+            );
+            Err(error.help(format!(
+                "all nodes are in one network: let it begin with {first}, as the others do"
+            )))
+        }
+        None => Ok(first),
+    }
 }
 
 impl Description {
     pub(crate) fn new(
         source: &Source,
-        options: Options,
+        (options, composed): (Options, Option<Composed>),
         vocabulary: Vocabulary,
         (setup, used): (&Setup, Vec<&'static str>),
         drivers: Option<Drivers>,
     ) -> Result<Description, ScenarioError> {
+        let services = composed
+            .as_ref()
+            .map(|composed| composed.services(&vocabulary))
+            .unwrap_or_default();
+        let first = first_byte(composed.as_ref(), &services)?;
         let node = |id: &NodeId| {
             let mut classes = (1..).zip(&vocabulary.servers);
             let class = classes.find(|it| it.1.letter == id.letter());
@@ -87,7 +126,13 @@ impl Description {
                 (it.0, it.1.name.clone())
             });
             let [_, more, high, low] = id.number().to_be_bytes();
-            let address = Ipv4Addr::new(10, network.saturating_add(more), high, low);
+            let own = services.get(id).and_then(|service| service.address);
+            let address = own.unwrap_or(Ipv4Addr::new(
+                first,
+                network.saturating_add(more),
+                high,
+                low,
+            ));
             (
                 *id,
                 Node {
@@ -97,8 +142,6 @@ impl Description {
                 },
             )
         };
-        let origin = Some(folder_of(source).join(&options.origin.folder)).filter(|it| it.is_dir());
-        let folder = origin.unwrap_or_else(|| folder_of(source));
         let nodes = BTreeMap::from_iter(setup.nodes().iter().map(node));
         let (asked, is_driven) = (asked_servers(source, &options, &nodes)?, drivers.is_some());
         let table = Table {
@@ -111,8 +154,13 @@ impl Description {
             used: &used,
         };
         let mut system = Description {
-            client: table.choose(drivers, &serde_json::json!(Options::default()))?,
-            folder: folder.canonicalize().unwrap_or(folder),
+            client: match options.is_autonomous() {
+                true => Chosen::none(),
+                false => table.choose(drivers, &serde_json::json!(Options::default()))?,
+            },
+            folder: completion::home(source, &options.origin.folder),
+            composed,
+            services,
             source: source.clone(),
             nodes,
             servers: BTreeMap::new(),
@@ -124,31 +172,81 @@ impl Description {
             options: options.clone(),
             vocabulary,
         };
+        system.install_all(setup)?;
+        system.check_commands(source, &options)?;
+        Ok(system)
+    }
+
+    fn install_all(&mut self, setup: &Setup) -> Result<(), ScenarioError> {
         for id in setup.nodes().iter().filter(|it| !it.is_client()) {
-            for version in 0..system.class(*id).versions.names().len().max(1) {
-                let installation = system.install(&system.nodes, *id, version)?;
-                system.commands.extend(
+            for version in 0..self.class(*id).versions.names().len().max(1) {
+                let installation = self.install(&self.nodes, *id, version)?;
+                self.commands.extend(
                     installation
                         .commands
                         .iter()
                         .chain(installation.operations.values())
+                        .chain(installation.tests.iter().map(|(_, command)| command))
                         .cloned(),
                 );
-                system.missing = system.missing.or_else(|| installation.missing.clone());
-                system
-                    .servers
+                self.missing = self.missing.take().or_else(|| installation.missing.clone());
+                self.servers
                     .entry(*id)
                     .or_default()
                     .push(Arc::new(installation));
             }
         }
-        system.check_commands(source, &options)?;
-        Ok(system)
+        Ok(())
     }
 
     /// The class of a server.
     pub(crate) fn class(&self, server: NodeId) -> &Class {
         &self.options.nodes[&*self.nodes[&server].class]
+    }
+
+    /// The name of a node's machine.
+    pub(crate) fn hostname(&self, node: NodeId) -> String {
+        let own = self
+            .services
+            .get(&node)
+            .and_then(|service| service.hostname.as_ref());
+        let is_shared = |name: &&String| {
+            self.services
+                .iter()
+                .any(|(id, other)| *id != node && other.hostname.as_ref() == Some(*name))
+        };
+        own.filter(|name| !is_shared(name))
+            .cloned()
+            .unwrap_or_else(|| node.to_string())
+    }
+
+    /// The test commands of all servers.
+    pub(super) fn tests(&self) -> Vec<Test> {
+        let of_node = |(node, versions): (&NodeId, &Vec<Arc<Installation>>)| {
+            Vec::from_iter(
+                versions[0]
+                    .tests
+                    .iter()
+                    .enumerate()
+                    .map(|(index, (file, _))| Test {
+                        node: *node,
+                        index,
+                        template: file.template.clone(),
+                        kind: file.kind,
+                        name: file.name(),
+                    }),
+            )
+        };
+        self.servers.iter().flat_map(of_node).collect()
+    }
+
+    /// Whether a composer decides when it is set up, and what runs then.
+    pub(crate) fn has_composer(&self) -> bool {
+        self.options.is_autonomous()
+            || self
+                .servers
+                .values()
+                .any(|versions| !versions[0].tests.is_empty())
     }
 
     /// The variables of the commands and files of a node.

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use netsplit::NodeId;
 use netsplit_checkers::claims::Rule;
+use netsplit_supervisor::SDK_FILE;
 use netsplit_testbed::Source;
 use netsplit_testbed::scenario::{ScenarioError, Vocabulary};
 use regex_lite::Regex;
@@ -13,7 +14,12 @@ use super::description::{Description, Nodes};
 use super::mode::{Event, IS_READY};
 use super::options::Class;
 use super::vocabulary::event_of;
+use crate::container::Container;
+use crate::container::image::{Image, Lack};
+use crate::container::service::Mount;
 use crate::file::{error_at, invalid};
+use crate::harness::assertions::STOP_FAULTS;
+use crate::harness::commands::{self, OWN_TEMPLATE, TEMPLATES, TestFile};
 use crate::host::programs::{Command, DIRECTORY};
 use crate::templates::{self, Variables};
 
@@ -25,6 +31,12 @@ pub(crate) struct Installation {
     pub(crate) commands: Vec<Command>,
     /// Those of operators, by name.
     pub(crate) operations: BTreeMap<String, Command>,
+    pub(crate) container: Option<Container>,
+    /// The command that says when it is ready.
+    pub(crate) health: Option<Command>,
+    pub(crate) tests: Vec<(TestFile, Command)>,
+    /// Whether it only waits for its test commands.
+    pub(crate) is_idle: bool,
     pub(crate) files: Vec<(PathBuf, String)>,
     pub(crate) patterns: Vec<Pattern>,
     /// Why it cannot run on this machine.
@@ -38,6 +50,20 @@ pub(crate) struct Pattern {
     pub(crate) role: Option<usize>,
     /// The rule of a check.
     pub(crate) rule: Option<Rule>,
+}
+
+/// The program that `$ANTITHESIS_STOP_FAULTS` names.
+const STOP_FAULTS_FILE: &str = "/node/.stop-faults";
+/// The command of a server that has only test commands.
+const IDLE: [&str; 2] = ["sleep", "1000d"];
+
+impl Installation {
+    /// Whether a line of its log says that it is ready.
+    pub(crate) fn has_ready_line(&self) -> bool {
+        self.patterns
+            .iter()
+            .any(|pattern| pattern.event == IS_READY)
+    }
 }
 
 type Texts = Vec<(String, String)>;
@@ -83,7 +109,8 @@ impl Description {
         version: usize,
     ) -> Result<Installation, ScenarioError> {
         let (source, name, class) = (&self.source, &*nodes[&id].class, self.class(id));
-        if class.command.is_empty() {
+        let has_image = self.services.contains_key(&id) || !class.image.is_empty();
+        if class.command.is_empty() && !has_image && class.tests.is_empty() {
             let error = error_at(
                 source,
                 &["nodes", name],
@@ -100,34 +127,159 @@ impl Description {
                 .map(|it| (*it).to_owned()),
         );
         variables.extend(version.clone().map(|it| ("version".into(), it.into())));
-        let (env, files) = render_texts(source, (name, class), &variables)?;
+        let (mut env, files) = render_texts(source, (name, class), &variables)?;
         let mut installation = Installation {
             version,
             files,
             patterns: self.patterns(source, name, class)?,
+            is_idle: class.command.is_empty() && !has_image,
             ..Installation::default()
         };
-        let mut find = |keys: &[&str], command| {
-            let path = [&["nodes", name], keys].concat();
-            let words = templates::render_words(command, &variables)
-                .map_err(|help| invalid(source, &path, help))?;
-            let found = Command::find(words, &env, (&self.folder, &class.files));
-            self.unless_missing((&path, &class.package), found, &mut installation.missing)
-        };
-        for (index, command) in class.init.iter().enumerate() {
-            installation
-                .commands
-                .extend(find(&["init", &index.to_string()], command)?);
+        if has_image || !class.tests.is_empty() {
+            let script =
+                format!("#!/bin/sh\necho \"{{\\\"{STOP_FAULTS}\\\": $1}}\" >> {SDK_FILE}\n");
+            installation.files.push((STOP_FAULTS_FILE.into(), script));
+            env.push((
+                "ANTITHESIS_STOP_FAULTS".to_owned(),
+                STOP_FAULTS_FILE.to_owned(),
+            ));
         }
-        installation
-            .commands
-            .extend(find(&["command"], &class.command)?);
-        for (key, command) in &class.commands {
-            installation
-                .operations
-                .extend(find(&["commands", key], command)?.map(|it| (key.clone(), it)));
+        if has_image {
+            installation.container =
+                self.container(id, (&variables, &env), &mut installation.missing)?;
+        }
+        if installation.missing.is_none() {
+            self.find_commands(id, (&variables, &env), &mut installation)?;
         }
         Ok(installation)
+    }
+
+    /// The container of a server; none if its image is missing, and the scenario is to be skipped as `skip` says.
+    fn container(
+        &self,
+        id: NodeId,
+        (variables, env): (&Variables, &Texts),
+        skip: &mut Option<String>,
+    ) -> Result<Option<Container>, ScenarioError> {
+        let (source, name, class) = (&self.source, &*self.nodes[&id].class, self.class(id));
+        let wrong = |key, help| invalid(source, &["nodes", name, key], help);
+        let mut service = self.services.get(&id).cloned().unwrap_or_default();
+        if !class.command.is_empty() {
+            service.command = Some(
+                templates::render_words(&class.command, variables)
+                    .map_err(|help| wrong("command", help))?,
+            );
+        }
+        if !self.own_tests(id)?.is_empty() {
+            let (target, source) = (
+                Path::new(TEMPLATES).join(OWN_TEMPLATE),
+                Some(self.folder.join(&class.tests)),
+            );
+            service.mounts.push(Mount {
+                target,
+                source,
+                volume: None,
+            });
+        }
+        let composed = self.composed.as_ref().filter(|_| class.image.is_empty());
+        let image = match (
+            composed,
+            templates::render(&class.image, variables).map_err(|help| wrong("image", help))?,
+        ) {
+            (Some(composed), _) => composed.project.image(&service)?,
+            (None, image) => match Image::find(&image, &self.folder) {
+                Ok(image) => image,
+                Err(Lack::Missing) if !class.package.is_empty() => {
+                    *skip = Some(format!(
+                        "the image `{image}` is missing: install {}",
+                        class.package
+                    ));
+                    return Ok(None);
+                }
+                Err(lack) => {
+                    let (message, help) = lack.explain(&image, None);
+                    return Err(error_at(source, &["nodes", name, "image"], message).help(help));
+                }
+            },
+        };
+        let container = Container::new(&image, &service, &self.hostname(id), env);
+        container.map(Some).map_err(|why| match composed {
+            Some(composed) => composed.project.error(&service, "user", why),
+            None => wrong("image", why),
+        })
+    }
+
+    /// The commands of the folder that its class names by `tests`.
+    fn own_tests(&self, id: NodeId) -> Result<Vec<TestFile>, ScenarioError> {
+        let (name, folder) = (&*self.nodes[&id].class, &self.class(id).tests);
+        let tests = (!folder.is_empty()).then(|| {
+            commands::in_folder(&self.folder.join(folder).components().collect::<PathBuf>())
+        });
+        let tests = tests
+            .transpose()
+            .map_err(|help| invalid(&self.source, &["nodes", name, "tests"], help))?;
+        Ok(tests.unwrap_or_default())
+    }
+
+    fn find_commands(
+        &self,
+        id: NodeId,
+        (variables, env): (&Variables, &Texts),
+        installation: &mut Installation,
+    ) -> Result<(), ScenarioError> {
+        let (source, name, class) = (&self.source, &*self.nodes[&id].class, self.class(id));
+        let Installation {
+            container, missing, ..
+        } = installation;
+        let render = |keys: &[&str], command| {
+            templates::render_words(command, variables)
+                .map_err(|help| invalid(source, &[&["nodes", name], keys].concat(), help))
+        };
+        let mut find = |keys: &[&str], words| {
+            let found = match &container {
+                Some(container) => container.command(words),
+                None => Command::find(words, env, (&self.folder, &class.files)),
+            };
+            self.unless_missing(
+                (&[&["nodes", name], keys].concat(), &class.package),
+                found,
+                missing,
+            )
+        };
+        for (index, command) in class.init.iter().enumerate() {
+            let keys = ["init", &index.to_string()];
+            installation
+                .commands
+                .extend(find(&keys, render(&keys, command)?)?);
+        }
+        let (words, tests) = match &container {
+            Some(container) => (
+                container.start.words.clone(),
+                commands::in_root(&container.files.root),
+            ),
+            None if installation.is_idle => (IDLE.map(str::to_owned).into(), self.own_tests(id)?),
+            None => (render(&["command"], &class.command)?, self.own_tests(id)?),
+        };
+        installation.commands.extend(find(&["command"], words)?);
+        for (key, command) in &class.commands {
+            let keys = ["commands", key];
+            installation
+                .operations
+                .extend(find(&keys, render(&keys, command)?)?.map(|found| (key.clone(), found)));
+        }
+        for test in tests {
+            let found = find(&["tests"], vec![test.path.to_string_lossy().into_owned()])?;
+            installation
+                .tests
+                .extend(found.map(|command| (test, command)));
+        }
+        if let Some(container) = container
+            .as_ref()
+            .filter(|container| !container.health.is_empty() && class.ready.is_empty())
+        {
+            installation.health = find(&["image"], container.health.clone())?;
+        }
+        Ok(())
     }
 
     fn patterns(

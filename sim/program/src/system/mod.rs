@@ -3,7 +3,7 @@
 //! | module | holds |
 //! |---|---|
 //! | `options`, `vocabulary`, `description`, `installation` | what a scenario says, and its checks |
-//! | `base` | the key `extends` |
+//! | `base`, `completion` | the key `extends`; the keys that a compose file, an image or test commands imply |
 //! | `workload` | the workload and its checkers |
 //! | `evidence`, `trial`, `setup` | whether the requests do what their names say, and the setup has left time for a test |
 //! | `shared` | what the processes of a run share |
@@ -11,6 +11,7 @@
 
 mod any_mode;
 mod base;
+mod completion;
 pub(crate) mod description;
 mod evidence;
 pub(crate) mod installation;

@@ -25,10 +25,12 @@ pub(crate) struct System;
 pub(crate) enum Timer {
     /// A thread of a guest stops waiting.
     Wake(Owner),
-    /// A client looks whether the servers have started.
+    /// A client looks whether the servers have started, or a server whether a test command is due.
     Poll,
     /// The first client looks whether the setup has ended.
     Setup,
+    /// A server finds out whether it is ready.
+    Health,
     /// A client gives up its operation.
     Timeout,
     /// A client gives up a command.
@@ -93,6 +95,7 @@ impl Mode for System {
     const MESSAGE_DOCS: &'static [&'static str] = &[include_str!("../host/message.rs")];
     const EXTRAS: Extras<Self> = Extras {
         compares_flushes: true,
+        has_clients: |options| !options.is_autonomous(),
         hosts_programs: true,
         disk_text: Some(storage::describe),
         has_kernel: true,
@@ -131,6 +134,7 @@ impl Mode for System {
         let disagreement = || cluster.up().next()?.1.disagreement(counts);
         late.map(|id| format!("{id} is not ready"))
             .or_else(disagreement)
+            .or_else(|| cluster.up().next()?.1.unfinished_tests())
             .map_or(Ok(()), Err)
     }
 
@@ -179,7 +183,9 @@ impl Mode for System {
 }
 
 fn validate(options: &Options) -> Result<(), (&'static str, String)> {
-    calls::check_choice(options)?;
+    if !options.is_autonomous() {
+        calls::check_choice(options)?;
+    }
     if !options.consistency_models.is_empty() && !options.workload().has_transactions() {
         return Err((
             "consistency_models",
@@ -209,6 +215,9 @@ netsplit::invariants! {
     keeps_running as KEEPS_RUNNING: "a server with a sound disk does not exit with an error, crash or spin",
     valid_response as VALID_RESPONSE: "a client understands each response, and finds in it a value that the workload could have written",
     one_leader as ONE_LEADER: "one server has the role `leader`, `primary` or `master` in a term, if the pattern of that role has the term",
+    assertion: "no assertion that a guest reports through an SDK of Antithesis is false",
+    commands_succeed as COMMANDS_SUCCEED: "each test command exits with 0",
+    history: "the history that guests write to `$NETSPLIT_HISTORY` keeps its model",
     one_value: "servers log one value for a key, in all lives: see `one_value` and `one_own_value` of a class",
     never_less: "a restart does not lower a number that a server has logged: see `never_less` of a class",
     agree: "the last values that the servers log are equal: see `agree` of a class",

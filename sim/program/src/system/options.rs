@@ -42,7 +42,11 @@ pub(crate) struct Options {
     pub(crate) file_system: FileSystem,
     /// What the clocks show at the start, in UTC: a time, or a day, which begins at 23:00.
     pub(crate) date: Date,
-    /// The classes of servers, by name; required.
+    /// A compose file. Its services are the servers, in a class for each image, and `nodes` follows from it.
+    pub(crate) compose: String,
+    /// The model of `check` for the history that guests write to `$NETSPLIT_HISTORY`. Default: the one that its operations fit.
+    pub(crate) history: String,
+    /// The classes of servers, by name; required without `compose`.
     pub(crate) nodes: BTreeMap<String, Class>,
     /// Commands that the first client runs when all servers are ready, before any operation. One that fails is repeated.
     pub(crate) setup: Vec<Words>,
@@ -50,7 +54,7 @@ pub(crate) struct Options {
     pub(crate) times_from: TimesFrom,
     /// Commands that a `[[step]]` can run on a client, by name.
     pub(crate) commands: BTreeMap<String, Words>,
-    /// How clients ask the servers; required.
+    /// How clients ask the servers; required with `guarantees` or a `workload`.
     pub(crate) client: Client,
     /// The seed of the start, until clients may begin. Generated files have it: runs with the same one go on from a copy.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -67,6 +71,12 @@ pub(crate) struct Options {
 pub(crate) struct Class {
     /// The program with its arguments. It must stay in the foreground.
     pub(crate) command: Words,
+    /// The image that is its root: a name, or the path of an archive, a layout or a folder. `command` then replaces the image's.
+    pub(crate) image: String,
+    /// A folder of test commands, which run on its machines. Without a `command` these run nothing else.
+    pub(crate) tests: String,
+    /// Whether faults count its servers among the clients. Default: if it has test commands, and a class at least as large has none.
+    pub(crate) is_driver: bool,
     /// What to install if the program is missing. The scenario is then skipped.
     pub(crate) package: String,
     /// Commands that run before the first start, and after a wipe.
@@ -197,6 +207,18 @@ impl Class {
 }
 
 impl Options {
+    /// Whether it tests itself, with assertions or test commands, and so has no clients.
+    pub(crate) fn is_autonomous(&self) -> bool {
+        let has_harness = !self.compose.is_empty()
+            || self
+                .nodes
+                .values()
+                .any(|class| !class.image.is_empty() || !class.tests.is_empty());
+        let needs_clients =
+            !self.setup.is_empty() || !self.commands.is_empty() || self.client != Client::default();
+        has_harness && !needs_clients && self.guarantees.is_empty() && self.workload.is_empty()
+    }
+
     /// The class for which one waits, if it waits for a class.
     pub(crate) fn awaited_class(&self, class: &Class) -> Option<&Class> {
         self.nodes
@@ -221,6 +243,8 @@ impl Default for Options {
             convergence: Span::secs(10),
             file_system: FileSystem::Posix,
             date: Date::DEFAULT,
+            compose: String::new(),
+            history: String::new(),
             nodes: BTreeMap::new(),
             setup: Vec::new(),
             times_from: TimesFrom::Start,

@@ -1,10 +1,10 @@
 //! A scenario whose system has been described, and the sessions of its runs.
 
 use std::cell::RefCell;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{BuildHasher, Hasher};
 use std::rc::Rc;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use netsplit::{OpKind, Span};
 use netsplit_checkers::claims::name_disagreement;
@@ -19,6 +19,7 @@ use netsplit_workloads::find_generated;
 use rustc_hash::FxBuildHasher;
 
 use super::any_mode::Systems;
+use super::completion::{self, Composed};
 use super::description::Description;
 use super::evidence::{Evidence, Examples};
 use super::mode::{NAMES, System};
@@ -26,6 +27,7 @@ use super::options::{Options, TimesFrom};
 use super::{base, setup, shared, trial, vocabulary, workload};
 use crate::clients::driver::Drivers;
 use crate::file::{self, invalid};
+use crate::harness::assertions::EVENT_PREFIX;
 use crate::host::client::Client;
 use crate::identity::Identity;
 use crate::supervised::{self, STOPS};
@@ -33,6 +35,9 @@ use crate::text::{joined, printable};
 
 /// The most nodes whose complaints a violation shows.
 const SHOWN_COMPLAINTS: usize = 3;
+
+const NOTHING_TESTED: &str = "nothing was tested but that the servers keep running: no assertion held, and no test command ended. \
+    Give a class `tests`, or the scenario `guarantees` and a `client`";
 
 pub(super) struct SystemScenario {
     scenario: Scenario<System>,
@@ -98,6 +103,13 @@ fn with_mix(source: &Source) -> Source {
     file::with_mix(source, &Vec::from_iter(operations.map(|it| it.name)))
 }
 
+fn options_of(source: &Source) -> Result<Options, ScenarioError> {
+    let options =
+        netsplit_format::options::read::<System>(netsplit_format::file::read(source)?.1.as_mut())?;
+    vocabulary::check(&options).map_err(|(path, help)| invalid(source, &path, help))?;
+    Ok(options)
+}
+
 impl SystemScenario {
     pub(super) fn read(
         source: &Source,
@@ -115,24 +127,67 @@ impl SystemScenario {
         Ok(read)
     }
 
-    /// Reads a file that has all its keys.
+    /// Reads a file that extends no other.
     pub(super) fn read_whole(
         source: &Source,
         drivers: Option<Drivers>,
     ) -> Result<SystemScenario, ScenarioError> {
-        let (file, mut table) = netsplit_format::file::read(source)?;
-        let options = netsplit_format::options::read::<System>(table.as_mut())?;
-        vocabulary::check(&options).map_err(|(path, help)| invalid(source, &path, help))?;
-        let names = vocabulary::of(&options);
+        let Some((whole, composed)) = completion::complete(source)? else {
+            return SystemScenario::read_complete((source, source), None, drivers);
+        };
+        let (options, mut whole) = (
+            options_of(&whole).map_err(|error| base::locate(error, &whole, source))?,
+            whole,
+        );
+        if let Some(composed) = &composed {
+            whole =
+                completion::with_node_names(&whole, &composed.services(&vocabulary::of(&options)));
+        }
+        let locate = |error: ScenarioError| match error.is_in(&whole) {
+            true => base::locate(error, &whole, source),
+            false => error,
+        };
+        let mut read =
+            SystemScenario::read_complete((&whole, source), composed, drivers).map_err(locate)?;
+        let warnings = &mut read.scenario.setup.warnings;
+        *warnings = warnings.drain(..).map(locate).collect();
+        Ok(read)
+    }
+
+    /// Reads a file that has all its keys. It is known by the text that was `written`.
+    fn read_complete(
+        (source, written): (&Source, &Source),
+        composed: Option<Composed>,
+        drivers: Option<Drivers>,
+    ) -> Result<SystemScenario, ScenarioError> {
+        let (file, options) = (netsplit_format::file::read(source)?.0, options_of(source)?);
+        let mut names = vocabulary::of(&options);
+        names.events.extend(
+            vocabulary::named_assertions(source)
+                .into_iter()
+                .map(Name::from),
+        );
         let mut scenario = Scenario::<System>::read_with(source, &names)?;
         scenario.request = Some(Client::request);
         scenario.role = Some(|server| server.role);
         let used = used(&scenario, &options)?;
-        let system = Description::new(source, options, names, (&scenario, used), drivers)?;
+        let system = Description::new(
+            source,
+            (options, composed),
+            names,
+            (&scenario, used),
+            drivers,
+        )?;
         (file.step.iter()).try_for_each(|it| system.check_step(source, &it.get_ref().action))?;
         scenario.start_seed = system.options.start_seed;
         scenario.ends_at_violation = !system.is_driven;
-        scenario.waits_for_setup = system.options.times_from == TimesFrom::Setup;
+        scenario.waits_for_setup =
+            system.options.times_from == TimesFrom::Setup || system.has_composer();
+        scenario.drivers = system
+            .servers
+            .keys()
+            .filter(|id| system.class(**id).is_driver)
+            .count();
         if scenario.waits_for_setup && system.is_driven {
             let help = "leave it out: the clients of a Rust test wait for the servers themselves";
             return Err(invalid(source, &["times_from"], help));
@@ -149,6 +204,7 @@ impl SystemScenario {
         let (identity, setup) = (identity(&system), &mut scenario.setup);
         supervised::prepare(setup, describe(&system, &identity));
         (setup.missing, setup.is_described_by_options) = (system.missing.clone(), true);
+        setup.source = written.clone();
         if system.missing.is_none() {
             setup.warnings.extend(file::difference(
                 source,
@@ -156,7 +212,7 @@ impl SystemScenario {
                 &identity,
             ));
             let pinned = file::with_texts(
-                source,
+                written,
                 "origin",
                 &[("folder", &system.folder.to_string_lossy())],
             );
@@ -177,8 +233,30 @@ impl SystemScenario {
         &self.system.options
     }
 
+    pub(super) fn has_composer(&self) -> bool {
+        self.system.has_composer()
+    }
+
     pub(super) fn setup(&self) -> &Setup {
         &self.scenario
+    }
+
+    /// The events of the assertions that a run without faults reports.
+    pub(super) fn assertion_events(self) -> Vec<Name> {
+        static KNOWN: Mutex<BTreeMap<String, Vec<Name>>> = Mutex::new(BTreeMap::new());
+        let known = &mut *KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
+        let events = known
+            .entry(self.scenario.source.text.clone())
+            .or_insert_with(|| {
+                let mut calm = self;
+                calm.scenario.setup.faults.clear();
+                let properties = calm.runnable().run_unconfirmed(0).tested.properties;
+                properties
+                    .occasional()
+                    .map(|message| format!("{EVENT_PREFIX}{message}").into())
+                    .collect()
+            });
+        events.clone()
     }
 
     /// Runs it as a trial, and judges the evidence and the violations. The error says what has kept it from a result.
@@ -206,8 +284,27 @@ impl SystemScenario {
 
 /// The programs of a system, with what else a result depends on.
 fn describe(system: &Description, identity: &Identity) -> String {
-    let paths = (system.commands.iter()).map(|it| it.program.path().as_os_str().as_encoded_bytes());
-    let paths = BTreeSet::from_iter(paths.map(|path| printable(path, 400)));
+    let of_machine = system
+        .commands
+        .iter()
+        .filter(|command| command.identity.runtime != "image");
+    let paths = of_machine
+        .map(|command| printable(command.program.path().as_os_str().as_encoded_bytes(), 400));
+    let images = system
+        .options
+        .nodes
+        .values()
+        .map(|class| printable(&class.image, 400));
+    let services = system
+        .services
+        .iter()
+        .map(|(id, service)| printable(format!("{} as {id}", service.name), 400));
+    let paths = BTreeSet::from_iter(
+        paths
+            .chain(images)
+            .chain(services)
+            .filter(|name| !name.is_empty()),
+    );
     let identity = identity
         .parts()
         .map(|(key, value)| format!("{key} {value}"));
@@ -278,6 +375,10 @@ fn complete(scenario: &Scenario<System>, run: &mut Run, shared: &shared::Run) {
             "{RECOVERS}: {server} exited with 0, though no step told it to, and never came back. \
              If that is intended, write under [expect]: untested = \"{RECOVERS}\""
         )));
+    }
+    let has_evidence = shared.assertions.judge(run, &shared.system.options.history);
+    if !has_evidence && shared.system.options.is_autonomous() {
+        run.unknown.push(NOTHING_TESTED.to_owned());
     }
     setup::judge(scenario, run, shared, &complaints);
     trial::judge(scenario, run, shared);

@@ -2,11 +2,12 @@
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
+use std::hash::Hash;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::rc::Rc;
 use std::sync::Arc;
 
-use netsplit::{InvariantViolation, NodeId, Span, StreamId, Time};
+use netsplit::{InvariantViolation, NodeId, Outbox, Span, StreamId, Time};
 use netsplit_checkers::claims::Claims;
 use netsplit_supervisor::Hosts;
 use netsplit_testbed::generate::SHARED_STARTS;
@@ -22,8 +23,14 @@ use tracing::{Level, enabled};
 
 use super::description::{Description, Nodes};
 use super::evidence::Evidence;
+use super::installation::Installation;
+use super::mode::{Event, System};
 use super::options::TimesFrom;
 use super::workload;
+use crate::container::service::Condition;
+use crate::harness::assertions::{ASSERTION, Assertions, Reported};
+use crate::harness::commands::OWN_TEMPLATE;
+use crate::harness::composer::{Composer, Situation, Stage};
 use crate::host::disk_story;
 use crate::host::message::Payload;
 use crate::host::recording::Recordings;
@@ -71,6 +78,12 @@ pub(crate) struct Run {
     pub(crate) waiting: BTreeSet<NodeId>,
     /// The servers that have ever been ready.
     pub(crate) ready: BTreeSet<NodeId>,
+    /// The servers that are down or not ready now.
+    pub(crate) unready: BTreeSet<NodeId>,
+    /// The containers that have done their work and exited, and never start again.
+    pub(crate) completed: BTreeSet<NodeId>,
+    pub(crate) assertions: Assertions,
+    pub(crate) composer: Option<Composer>,
     /// For the key and the subject of a fault that only a server can carry out: why it has failed, or `None` once it has not.
     pub(crate) attempts: BTreeMap<(&'static str, String), Option<String>>,
     /// How many commands of the setup have succeeded.
@@ -109,6 +122,25 @@ pub(crate) struct Run {
     pub(super) work: BTreeMap<NodeId, Span>,
 }
 
+/// The servers that wait for what their `starts_after` names, and those that start without a step.
+fn first_starts(system: &Description) -> (BTreeSet<NodeId>, BTreeSet<NodeId>) {
+    let servers = system.servers.keys().copied();
+    let waiting = servers
+        .clone()
+        .filter(|id| !system.class(*id).starts_after.is_empty());
+    let needs_step = |id: &NodeId| {
+        let last = std::iter::successors(Some(system.class(*id)), |class| {
+            system.options.awaited_class(class)
+        })
+        .last();
+        last.is_some_and(|class| !class.starts_after.is_empty())
+    };
+    (
+        waiting.collect(),
+        servers.filter(|id| !needs_step(id)).collect(),
+    )
+}
+
 impl Run {
     pub(super) fn new(
         seed: u64,
@@ -128,19 +160,7 @@ impl Run {
             lease: system.options.lease,
             ..Limits::default()
         };
-        let servers = system.servers.keys().copied();
-        let waiting = servers
-            .clone()
-            .filter(|it| !system.class(*it).starts_after.is_empty())
-            .collect();
-        let needs_step = |id: &NodeId| {
-            let last = std::iter::successors(Some(system.class(*id)), |it| {
-                system.options.awaited_class(it)
-            })
-            .last();
-            last.is_some_and(|it| !it.starts_after.is_empty())
-        };
-        let starting = servers.filter(|it| !needs_step(it)).collect();
+        let (waiting, starting) = first_starts(&system);
         // A recording has no calls to show, and no story of its disk.
         let is_shown = enabled!(target: "syscall", Level::TRACE) || disk_story::is_wanted();
         let may_copy = !options.is_plain && !is_shown;
@@ -157,6 +177,16 @@ impl Run {
             starting,
             waiting,
             ready: BTreeSet::new(),
+            unready: system.servers.keys().copied().collect(),
+            completed: BTreeSet::new(),
+            assertions: Assertions::default(),
+            composer: system.has_composer().then(|| {
+                Composer::new(
+                    seed,
+                    system.tests(),
+                    [setup.length, system.options.recovery],
+                )
+            }),
             attempts: BTreeMap::new(),
             nodes: system.nodes.clone(),
             moves: Vec::new(),
@@ -200,17 +230,113 @@ impl Run {
         }
     }
 
-    /// Whether clients may begin their operations.
-    pub(crate) fn is_open(&self) -> bool {
+    /// Whether the servers serve, and the setup is over.
+    fn is_set_up(&self) -> bool {
         self.system.asked.iter().any(|it| self.ready.contains(it))
             && self.setup_done == self.system.options.setup.len()
+    }
+
+    /// Whether the composer has reached this stage, if there is one.
+    fn has_reached(&self, stage: Stage) -> bool {
+        self.composer
+            .as_ref()
+            .is_none_or(|composer| composer.stage >= stage)
+    }
+
+    /// Whether clients may begin their operations.
+    pub(crate) fn is_open(&self) -> bool {
+        self.is_set_up() && self.has_reached(Stage::Driving)
+    }
+
+    /// Whether the first start of a server waits for other servers, or for a command.
+    pub(crate) fn is_waiting(&self, server: NodeId) -> bool {
+        let services = &self.system.services;
+        let lacks = |(name, condition): &(String, Condition)| {
+            let mut awaited = services.iter().filter(|(_, service)| service.name == *name);
+            !awaited.all(|(id, _)| match condition {
+                Condition::Started => self.starts.contains_key(id),
+                Condition::Healthy => self.ready.contains(id),
+                Condition::Completed => self.completed.contains(id),
+            })
+        };
+        self.waiting.contains(&server)
+            || services
+                .get(&server)
+                .is_some_and(|service| service.depends_on.iter().any(lacks))
+    }
+
+    /// Lets the composer go on, and begins the fault phase when it says so.
+    pub(crate) fn compose(&mut self) {
+        let is_harness = |versions: &Vec<Arc<Installation>>| {
+            versions[0]
+                .tests
+                .iter()
+                .any(|(file, _)| file.template != OWN_TEMPLATE)
+        };
+        let situation = Situation {
+            now: world_time(),
+            has_started: self.is_set_up() && self.starting.is_empty(),
+            awaits_signal: !self.assertions.is_set_up
+                && self.system.servers.values().any(is_harness),
+            unready: &self.unready,
+        };
+        let was_open = self.has_reached(Stage::Driving);
+        if let Some(composer) = &mut self.composer {
+            composer.advance(&situation);
+            self.is_setup_overdue |= composer.is_overdue;
+        }
+        self.end_shared_start();
+        if !was_open && self.has_reached(Stage::Driving) {
+            self.orders.push(Order::SetUp);
+        }
+    }
+
+    /// Takes what a guest has asserted, or written of a history.
+    pub(crate) fn take_reports(
+        &mut self,
+        node: NodeId,
+        reports: [Vec<u8>; 2],
+        out: &mut Outbox<System>,
+    ) {
+        if reports.iter().all(Vec::is_empty) {
+            return;
+        }
+        reports.hash(&mut self.digest);
+        // A driver is not at fault for what it finds, and a node that the evidence names would be accused.
+        let is_driver = node.is_client() || self.system.class(node).is_driver;
+        let place = if is_driver {
+            "a driver".to_owned()
+        } else {
+            node.to_string()
+        };
+        for reported in self.assertions.take((node, &place), reports) {
+            match reported {
+                Reported::Failure(evidence) => self.fail(ASSERTION, evidence),
+                Reported::Calm(span) => self.orders.push(Order::Calm(span)),
+                Reported::Event(name) => {
+                    if let Some(kind) = self
+                        .system
+                        .vocabulary
+                        .events
+                        .iter()
+                        .position(|known| *known == name)
+                    {
+                        out.note(Event {
+                            kind,
+                            name: name.into(),
+                        });
+                    }
+                }
+            }
+        }
     }
 
     /// Goes on with the seed of the run, if its start has another and is over.
     pub(crate) fn end_shared_start(&mut self) {
         let waits_for_all = self.system.options.times_from == TimesFrom::Setup;
         if let Some(seed) = self.own_seed
-            && self.is_open()
+            && self.is_set_up()
+            && self.has_reached(Stage::Preparing)
             && (!waits_for_all || self.starting.is_empty())
         {
             (self.seed, self.own_seed) = (seed, None);
@@ -224,6 +350,7 @@ impl Run {
         self.starting.remove(&server);
         self.complaints.remove(&server);
         self.ready.insert(server);
+        self.unready.remove(&server);
         let name = self.nodes[&server].class.clone();
         let mut class = self
             .system
@@ -261,13 +388,31 @@ impl Run {
             false => servers.contains(&id),
         };
         let listed = self.nodes.values().filter(|it| is_known(it.id));
-        Vec::from_iter(listed.map(|node| {
+        let extra = self
+            .system
+            .services
+            .values()
+            .flat_map(|service| &service.extra_hosts);
+        let extra =
+            BTreeSet::from_iter(extra.map(|(name, address)| (*address, vec![name.clone()])));
+        let own = listed.map(|node| {
             let address = unknown
                 .iter()
                 .find(|it| it.0 == node.id)
                 .map_or(node.address, |it| it.1);
-            (address, vec![node.id.to_string(), node.class.to_string()])
-        }))
+            let names = match self.system.services.get(&node.id) {
+                Some(service) => service
+                    .hostname
+                    .iter()
+                    .chain(&service.names)
+                    .cloned()
+                    .chain([node.id.to_string()])
+                    .collect(),
+                None => vec![node.id.to_string(), node.class.to_string()],
+            };
+            (address, names)
+        });
+        own.chain(extra).collect()
     }
 
     /// Notes how a server has carried out the fault with this key.

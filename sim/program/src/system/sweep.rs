@@ -24,12 +24,19 @@ pub(super) fn generator(
     overrides: Overrides,
     systems: &Systems,
 ) -> Result<ScenarioGenerator, ScenarioError> {
-    let original = SystemScenario::read(&original(overrides.options)?, systems)?;
+    let source = original(overrides.options)?;
+    let original = SystemScenario::read(&source, systems)?;
     let (setup, options) = (original.setup(), original.options());
     if let Some(why) = &setup.missing {
         return Err(ScenarioError::new(&setup.source, None, why));
     }
-    let mode = vocabulary::of(options).apply(ModeInfo::of::<System>());
+    let mut names = vocabulary::of(options);
+    if original.has_composer() {
+        names
+            .events
+            .extend(SystemScenario::read(&source, systems)?.assertion_events());
+    }
+    let mode = names.apply(ModeInfo::of::<System>());
     let mut generator = ScenarioGenerator::of_file(mode, setup, &options.survives.names(), seed)?;
     // A test with its own clients measures the pace itself.
     if systems.drivers.is_none() {
@@ -77,6 +84,7 @@ fn original(lines: &[String]) -> Result<Source, ScenarioError> {
     };
     let mut source = match changes.remove("text") {
         Some(Value::String(text)) => Source::new(path, text),
+        _ if let Some(source) = Source::of_compose_file(path.as_ref()) => source,
         _ => {
             let unreadable = |error| ScenarioError::new(&given, None, format!("{path}: {error}"));
             let mut file = std::fs::File::open(&path).map_err(unreadable)?;

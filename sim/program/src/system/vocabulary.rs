@@ -3,12 +3,16 @@
 use std::collections::BTreeSet;
 
 use netsplit_format::words::SIGNALS;
+use netsplit_testbed::Source;
+use netsplit_testbed::scenario::document::Document;
 use netsplit_testbed::scenario::{Class, Name, Operable, OperationInfo, Vocabulary};
 use netsplit_workloads::Operation;
 use netsplit_workloads::calls::Choice;
+use toml::Value;
 
 use super::mode::OWN_EVENTS;
 use super::options::{self, Options};
+use crate::harness::assertions::EVENT_PREFIX;
 use crate::values::Words;
 
 /// The most servers of a class: the last byte of an address is the number.
@@ -31,6 +35,44 @@ pub(super) fn event_of(role: &str) -> String {
 fn is_word(name: &str) -> bool {
     name.starts_with(|it: char| it.is_ascii_lowercase())
         && (name.bytes()).all(|it| matches!(it, b'a'..=b'z' | b'0'..=b'9' | b'_'))
+}
+
+/// A name that a class can have, and that is like this one.
+pub(super) fn class_name(like: &str) -> String {
+    let name = like
+        .to_lowercase()
+        .replace(|letter: char| !letter.is_ascii_alphanumeric(), "_");
+    let is_taken = TARGETS
+        .split(' ')
+        .chain(VARIABLES.split(' '))
+        .any(|word| word == name)
+        || name.parse::<netsplit::NodeId>().is_ok();
+    if is_taken || !is_word(&name) {
+        format!("image_{name}")
+    } else {
+        name
+    }
+}
+
+/// The events of assertions that the faults, steps and expectations of a file name.
+pub(super) fn named_assertions(source: &Source) -> BTreeSet<String> {
+    let mut values = Vec::from_iter(
+        Document::read(source)
+            .into_iter()
+            .flat_map(|document| document.0)
+            .filter(|(key, _)| key != "options")
+            .map(|(_, value)| value),
+    );
+    let mut events = BTreeSet::new();
+    while let Some(value) = values.pop() {
+        match value {
+            Value::String(text) if text.starts_with(EVENT_PREFIX) => drop(events.insert(text)),
+            Value::Array(items) => values.extend(items),
+            Value::Table(table) => values.extend(table.into_iter().map(|(_, value)| value)),
+            _ => {}
+        }
+    }
+    events
 }
 
 /// Checks the names. The error has the path of the key, and what would be right.
@@ -72,6 +114,15 @@ pub(super) fn check(options: &Options) -> Result<(), (Vec<&str>, String)> {
     }
     if !options.bug.is_empty() && !options.bugs.names().contains(&&*options.bug) {
         return Err((vec!["bug"], "name one of those under `bugs`".to_owned()));
+    }
+    if options.nodes.values().all(|class| class.is_driver) {
+        return Err((
+            vec!["nodes"],
+            "not all classes can have `is_driver`: faults need a server".to_owned(),
+        ));
+    }
+    if !options.history.is_empty() {
+        netsplit_workloads::find(&options.history).map_err(|help| (vec!["history"], help))?;
     }
     check_variables(options)?;
     check_client_files(options)?;
@@ -163,9 +214,19 @@ pub(super) fn of(options: &Options) -> Vocabulary {
         events.extend((!events.contains(&event)).then_some(event));
     }
     let mut vocabulary = Vocabulary::default();
-    vocabulary.servers = lettered(&Vec::from_iter(options.nodes.keys().map(String::as_str)));
+    let named = |is_driver| {
+        Vec::from_iter(
+            options
+                .nodes
+                .iter()
+                .filter(|(_, class)| class.is_driver == is_driver)
+                .map(|(name, _)| &**name),
+        )
+    };
+    vocabulary.servers = lettered(&named(false), &named(true));
     let owned = |words: &Words| Vec::from_iter(words.names().into_iter().map(str::to_owned));
-    for (lettered, class) in vocabulary.servers.iter_mut().zip(options.nodes.values()) {
+    for lettered in &mut vocabulary.servers {
+        let class = &options.nodes[&*lettered.name];
         lettered.operable = Operable {
             signals: owned(&class.signals),
             commands: class.commands.keys().cloned().collect(),
@@ -186,26 +247,41 @@ pub(super) fn of(options: &Options) -> Vocabulary {
     vocabulary
 }
 
-/// Gives a single class the letter `n`, and each of several the first letter of its name that is free.
-fn lettered(names: &[&str]) -> Vec<Class> {
-    let mut classes: Vec<Class> = Vec::new();
+/// Gives a single class the letter `n`, and each of several the first letter of its name that is free. Those of `drivers` come last, in
+/// the list and in the alphabet.
+fn lettered(names: &[&str], drivers: &[&str]) -> Vec<Class> {
+    let class = |name: &str, letter| Class {
+        name: name.to_owned().into(),
+        letter,
+        number: 1..=MOST_SERVERS,
+        operable: Operable::default(),
+    };
+    let (mut classes, first_driver) = (
+        Vec::<Class>::new(),
+        char::from(b'z' + 1 - drivers.len() as u8),
+    );
     for name in names {
-        let is_free =
-            |letter: &char| *letter != 'c' && classes.iter().all(|it| it.letter != *letter);
+        let is_free = |letter: &char| {
+            *letter != 'c'
+                && *letter < first_driver
+                && classes.iter().all(|other| other.letter != *letter)
+        };
         let mut letters = name
             .chars()
             .filter(char::is_ascii_lowercase)
             .chain('a'..='z');
-        classes.push(Class {
-            name: (*name).to_owned().into(),
-            letter: letters
-                .find(is_free)
-                .filter(|_| names.len() > 1)
-                .unwrap_or('n'),
-            number: 1..=MOST_SERVERS,
-            operable: Operable::default(),
-        });
+        let usual = Some('n').filter(|letter| names.len() == 1 && is_free(letter));
+        classes.push(class(
+            name,
+            usual.or_else(|| letters.find(is_free)).unwrap_or('n'),
+        ));
     }
+    classes.extend(
+        drivers
+            .iter()
+            .zip(first_driver..)
+            .map(|(name, letter)| class(name, letter)),
+    );
     classes
 }
 
@@ -215,7 +291,7 @@ mod tests {
 
     #[test]
     fn classes_get_letters_of_their_own_but_not_that_of_clients() {
-        let letters = |names| String::from_iter(lettered(names).iter().map(|it| it.letter));
+        let letters = |names| String::from_iter(lettered(names, &[]).iter().map(|it| it.letter));
         assert_eq!(letters(&["etcd"]), "n");
         assert_eq!(letters(&["cache", "sentinel", "server"]), "ase");
     }

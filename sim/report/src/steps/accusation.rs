@@ -80,11 +80,13 @@ impl Accusation {
         accusation
     }
 
-    /// What the last power loss of the accused server has taken.
+    /// What the last power loss has taken, of the accused server if there is one.
     fn last_losses(&self, steps: &Steps) -> Vec<usize> {
         let server = self.server.as_ref().map(|it| &it.0);
-        let is_loss =
-            |it: &usize| steps.all[*it].has(LineKind::Loss) && Some(&steps.all[*it].node) == server;
+        let is_loss = |it: &usize| {
+            steps.all[*it].has(LineKind::Loss)
+                && server.is_none_or(|server| steps.all[*it].node == *server)
+        };
         let mut losses = Vec::from_iter(self.window.clone().filter(is_loss));
         let last = losses.last().map(|it| steps.all[*it].number);
         losses.retain(|it| Some(steps.all[*it].number) == last);

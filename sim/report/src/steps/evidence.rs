@@ -53,7 +53,13 @@ impl Accused {
         let is_name = |word: &&str| {
             is_server(word) && word.len() <= 4 && word.ends_with(|c: char| c.is_ascii_digit())
         };
-        let mut named = Vec::from_iter(words(evidence).filter(is_name).filter_map(last_of));
+        // The further lines of real servers are logs and details, which may name any server.
+        let head = evidence.lines().next().filter(|_| steps.is_of_programs);
+        let mut named = Vec::from_iter(
+            words(head.unwrap_or(evidence))
+                .filter(is_name)
+                .filter_map(last_of),
+        );
         // An invariant is checked behind the step that breaks it. A bound passes between steps, and the last of them means nothing.
         named.sort_by_key(|it| {
             let step = &steps.all[*it];

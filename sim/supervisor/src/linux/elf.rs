@@ -159,6 +159,12 @@ impl Elf {
         Some(OsStr::from_bytes(until_zero(&name)).into())
     }
 
+    /// The offset, the address and the size of that name.
+    pub(crate) fn place_of_loader(&self) -> Option<[u64; 3]> {
+        let segment = *self.segments_of(libc::PT_INTERP).first()?;
+        Some([8, 16, 32].map(|field| number(&segment, field, 8)))
+    }
+
     /// The release of Go that built the binary, if Go did.
     pub(crate) fn go_version(&self) -> Option<String> {
         let sections = self.read(

@@ -23,6 +23,13 @@ const FIXED: [(&str, &str); 5] = [
     ("PYTHONDONTWRITEBYTECODE", "1"),
 ];
 
+/// Where a guest reports its assertions and its history.
+const REPORTS: [(&str, &str); 3] = [
+    ("ANTITHESIS_OUTPUT_DIR", "/dev/netsplit"),
+    ("ANTITHESIS_SDK_LOCAL_OUTPUT", crate::SDK_FILE),
+    ("NETSPLIT_HISTORY", crate::HISTORY_FILE),
+];
+
 const PASSED: &str = "LD_LIBRARY_PATH XDG_CONFIG_HOME XDG_DATA_HOME XDG_CACHE_HOME \
     PYTHONPATH PYTHONHOME PYTHONUNBUFFERED PYTHONUSERBASE VIRTUAL_ENV CONDA_PREFIX NODE_PATH \
     NODE_OPTIONS NVM_DIR VOLTA_HOME DENO_DIR BUN_INSTALL GEM_HOME GEM_PATH RUBYLIB RUBYOPT \
@@ -34,6 +41,7 @@ const PASSED_PREFIXES: [&str; 2] = ["ASDF_", "MISE_"];
 
 /// The variable that fills arguments and environment up to a multiple of [`BLOCK`] bytes.
 const PADDING: &str = "NETSPLIT_PADDING=";
+const ALIGNMENT: &str = "NETSPLIT_ALIGNMENT=";
 const BLOCK: usize = 8192;
 
 /// Where the machine has what a guest knows by this path.
@@ -59,7 +67,21 @@ pub(crate) fn variables(working_directory: &Path, own: &[(String, String)]) -> V
         .collect();
     variables.insert("PWD".into(), working_directory.into());
     variables.extend(FIXED.map(|(name, value)| (name.into(), value.into())));
+    with_own(variables, own)
+}
+
+/// The same for a program in a root, which has only its own.
+pub(crate) fn in_root(own: &[(String, String)]) -> Vec<OsString> {
+    with_own(BTreeMap::new(), own)
+}
+
+/// A harness may name a file for its assertions, where nobody would read them. So ours come last.
+fn with_own(
+    mut variables: BTreeMap<OsString, OsString>,
+    own: &[(String, String)],
+) -> Vec<OsString> {
     variables.extend(own.iter().map(|(name, value)| (name.into(), value.into())));
+    variables.extend(REPORTS.map(|(name, value)| (name.into(), value.into())));
     variables
         .into_iter()
         .map(|(name, value)| [name, value].join(OsStr::new("=")))
@@ -68,12 +90,14 @@ pub(crate) fn variables(working_directory: &Path, own: &[(String, String)]) -> V
 
 /// Arguments and environment lie at the top of the stack. Padded, they move no address when a variable is a little longer.
 pub(crate) fn pad(invocation: &mut Invocation) {
-    invocation
-        .environment
-        .retain(|variable| !variable.as_encoded_bytes().starts_with(b"NETSPLIT_"));
+    invocation.environment.retain(|variable| {
+        ![PADDING, ALIGNMENT]
+            .iter()
+            .any(|own| variable.as_encoded_bytes().starts_with(own.as_bytes()))
+    });
     // The kernel aligns the pointers to 16 bytes, so their number must be even in every case.
     if (invocation.arguments.len() + invocation.environment.len()).is_multiple_of(2) {
-        invocation.environment.push("NETSPLIT_ALIGNMENT=".into());
+        invocation.environment.push(ALIGNMENT.into());
     }
     // A string has a zero at its end, and a pointer to it.
     let strings: usize = invocation

@@ -12,8 +12,9 @@ use nix::unistd::{AccessFlags, access};
 
 use super::elf::Elf;
 use super::launch::{self, Invocation};
+use super::random::Digest;
 use super::{environment, identity};
-use crate::{Identity, StartError};
+use crate::{Identity, RootedCommand, StartError};
 
 /// Programs that run a file which is given as an argument. A version may follow the name.
 const INTERPRETERS: &str = "python pypy node nodejs deno bun ruby java perl php lua luajit dotnet \
@@ -36,6 +37,8 @@ pub(crate) struct Executable {
     pub(super) invocation: Invocation,
     pub(super) working_directory: PathBuf,
     pub(super) language: Language,
+    /// The user and the group of a program in a root.
+    pub(super) owner: Option<[u32; 2]>,
     /// Whether the interpreter is found through a script of a version manager, such as pyenv.
     pub(super) has_shim: bool,
     /// What that script executes in the end.
@@ -49,7 +52,13 @@ pub(crate) struct Executable {
 /// All that a start depends on.
 impl Hash for Executable {
     fn hash<H: Hasher>(&self, state: &mut H) {
-        (&self.invocation, &self.working_directory, self.binary_hash).hash(state);
+        (
+            &self.invocation,
+            &self.working_directory,
+            self.binary_hash,
+            self.owner,
+        )
+            .hash(state);
     }
 }
 
@@ -108,9 +117,42 @@ impl Executable {
             invocation,
             working_directory,
             language,
+            owner: None,
             has_shim: chain.iter().any(|file| is_runtime(file) && is_shim(file)),
             behind_shim: OnceLock::new(),
             binary_hash,
+            runtime: OnceLock::new(),
+            identity: OnceLock::new(),
+        })
+    }
+
+    pub(crate) fn rooted(command: &RootedCommand) -> Result<Self, StartError> {
+        let problem = |text: &str| StartError::System(text.to_owned());
+        let environment = environment::in_root(&command.variables);
+        let arguments = Vec::from_iter(command.words.iter().map(OsString::from));
+        if arguments
+            .iter()
+            .chain(&environment)
+            .any(|text| text.as_bytes().contains(&0))
+        {
+            return Err(problem("an argument or a variable contains a zero byte"));
+        }
+        let file = arguments
+            .first()
+            .ok_or_else(|| problem("it has neither an entrypoint nor a command"))?
+            .into();
+        Ok(Self {
+            invocation: Invocation {
+                file,
+                arguments,
+                environment,
+            },
+            working_directory: command.working_directory.clone(),
+            language: Language::Native,
+            owner: Some(command.owner),
+            has_shim: false,
+            behind_shim: OnceLock::new(),
+            binary_hash: Digest::default().bytes(command.digest.as_bytes()).value(),
             runtime: OnceLock::new(),
             identity: OnceLock::new(),
         })

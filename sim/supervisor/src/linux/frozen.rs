@@ -55,7 +55,7 @@ struct Ties {
 
 impl Tracee {
     /// Its memory as a file, in which no protection counts.
-    fn memory(&self) -> Result<File> {
+    pub(super) fn memory(&self) -> Result<File> {
         let path = format!("/proc/{}/mem", self.pid());
         Ok(File::options().read(true).write(true).open(path)?)
     }

@@ -6,7 +6,6 @@ use std::io::{BufRead, BufReader, Read};
 use std::path::Path;
 use std::sync::Arc;
 
-use super::environment::real_path;
 use super::executable::{Language, is_shim};
 use super::random::Digest;
 use super::templates::trial_start;
@@ -30,8 +29,11 @@ const SYSTEM_FOLDERS: [&str; 6] = [
 impl Machine {
     /// Notes a file of the machine that the guest runs as code.
     pub(super) fn note_code(&self, path: &Path) {
-        let mut files = self.code_files.borrow_mut();
-        files.insert(real_path(path).components().collect());
+        let real = self
+            .overlay
+            .users_path(path)
+            .map(|real| real.components().collect());
+        self.code_files.borrow_mut().extend(real);
     }
 
     /// The same for the file that the current process has executed.
@@ -56,7 +58,7 @@ impl Machine {
         };
         let cache = path.parent().filter(|it| it.ends_with("__pycache__"));
         match cache.zip(path.file_prefix()) {
-            _ if is_of_system && !is_own_kind => {}
+            _ if is_of_system && !is_own_kind && !self.is_rooted => {}
             // Python reads its cache in place of a module. The cache has a time in it, and stays when the module changes.
             Some((cache, name)) => self.note_code(&cache.with_file_name(name).with_extension("py")),
             None => self.note_code(path),
@@ -108,6 +110,7 @@ impl Executable {
 
     fn runtime_name(self: &Arc<Self>) -> String {
         match &self.language {
+            _ if self.owner.is_some() => return "image".to_owned(),
             Language::Go(version) => return version.clone(),
             Language::Native => return "native".to_owned(),
             Language::Interpreted => {}

@@ -117,7 +117,7 @@ impl Machine {
         } = process;
         let name = process.name.to_string_lossy();
         let name = String::from_iter(name.chars().take(15));
-        let (threads, [user, user_group]) = (process.threads.len(), self.owner);
+        let (threads, [user, user_group]) = (process.threads.len(), process.ids.owner());
         let (pages, kilobytes) = (RESIDENT_BYTES / PAGE_SIZE, RESIDENT_BYTES >> 10);
         Some(match file {
             "comm" => format!("{name}\n"),

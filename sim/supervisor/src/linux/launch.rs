@@ -164,9 +164,18 @@ fn ignored_signals(tracee: &Tracee) -> impl Iterator<Item = u64> {
 impl Invocation {
     /// Lets the shell execute the program.
     pub(crate) fn execute(&self, tracee: &Tracee) -> Result<()> {
+        let [_, arguments, environment] = self.place(tracee, &self.file)?;
+        execute(tracee, &self.file, arguments, environment)
+    }
+
+    /// Writes the path of a file, the arguments and the environment into the shell's memory, and returns their addresses.
+    pub(crate) fn place(&self, tracee: &Tracee, file: &Path) -> Result<[u64; 3]> {
         let strings = || self.arguments.iter().chain(&self.environment);
         let table_size = 8 * (strings().count() as u64 + 2);
-        let size = table_size + strings().map(|string| string.len() as u64 + 1).sum::<u64>();
+        let mut text = [file.as_os_str().as_bytes(), &[0]].concat();
+        let size = table_size
+            + text.len() as u64
+            + strings().map(|string| string.len() as u64 + 1).sum::<u64>();
         let (protection, flags) = (
             libc::PROT_READ | libc::PROT_WRITE,
             libc::MAP_PRIVATE | libc::MAP_ANONYMOUS,
@@ -175,7 +184,7 @@ impl Invocation {
             libc::SYS_mmap,
             &[0, size, protection as u64, flags as u64, u64::MAX, 0],
         )?;
-        let (mut table, mut text) = (Vec::new(), Vec::new());
+        let mut table = Vec::new();
         for list in [&self.arguments, &self.environment] {
             for string in list {
                 table.push(base + table_size + text.len() as u64);
@@ -184,12 +193,11 @@ impl Invocation {
             table.push(0);
         }
         tracee.write(base, &[bytes_of(&table), text].concat())?;
-        execute(
-            tracee,
-            &self.file,
+        Ok([
+            base + table_size,
             base,
             base + 8 * (self.arguments.len() as u64 + 1),
-        )
+        ])
     }
 }
 

@@ -4,13 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use nix::errno::Errno;
 
 use super::clocks::SECOND;
 use super::disk::{Disk, NameChange, Scope};
 use super::failure::{Result, fail};
-use crate::{DiskAccess, DiskFault, FileEvent, FileState, SyncId};
+use crate::{DiskAccess, DiskFault, FileEvent, FileState, Root, SyncId};
 
 /// What a node's files may take in all. Each name counts as [`NAME_BYTES`].
 pub(crate) const DISK_BYTES: u64 = 1 << 30;
@@ -33,6 +34,8 @@ pub(crate) struct Ledger {
     /// Without one, all that is written is durable at once.
     pub(super) disk: Option<Disk>,
     pub(super) folders: Folders,
+    /// What lies below the node's files, if not those of the machine.
+    pub(super) root: Option<Arc<Root>>,
 }
 
 /// Paths that have been found to be directories, which spares a search of each name in them. The bytes compare faster than paths.
@@ -283,6 +286,7 @@ impl Ledger {
     pub(crate) fn clear(&mut self) {
         *self = Self {
             disk: self.disk.as_ref().map(Disk::blank),
+            root: self.root.take(),
             ..Self::default()
         };
     }
@@ -290,6 +294,10 @@ impl Ledger {
     /// Forgets what its directory lacks, since that is about to change.
     pub(crate) fn expect_names(&mut self) {
         self.folders.tops.retain(|_, is_there| *is_there);
+    }
+
+    pub(crate) fn set_root(&mut self, root: Root) {
+        (self.root, self.folders) = (Some(Arc::new(root)), Folders::default());
     }
 
     pub(crate) fn add_disk(&mut self) {

@@ -192,7 +192,9 @@ impl Machine {
                 Errno::ENOENT.into()
             });
         }
-        if let Ok(name) = path.strip_prefix(PROGRAMS) {
+        if let Ok(name) = path.strip_prefix(PROGRAMS)
+            && !self.is_rooted
+        {
             let found = match name.as_os_str() {
                 name if name.is_empty() => Some(Special::Folder),
                 name => self.program_named(name).map(Special::Link),
@@ -200,7 +202,7 @@ impl Machine {
             return found.map(Entry::Special).ok_or(Errno::ENOENT.into());
         }
         let real = self.overlay.find(path);
-        if real.is_none() && path == Path::new(HOME) {
+        if real.is_none() && path == Path::new(HOME) && !self.is_rooted {
             return Ok(Entry::Special(Special::Folder));
         }
         let real = real.filter(|it| it.is_own || !self.is_of_daemon(path, it.metadata.file_type()));
@@ -222,7 +224,11 @@ impl Machine {
 
     /// Whether a file of the machine is one that comes and goes with a running daemon. A server must not see those of its real twin.
     pub(super) fn is_of_daemon(&self, path: &Path, kind: FileType) -> bool {
-        if self.objects.sockets.network.is_none() || kind.is_dir() || kind.is_symlink() {
+        if self.objects.sockets.network.is_none()
+            || self.is_rooted
+            || kind.is_dir()
+            || kind.is_symlink()
+        {
             return false;
         }
         let is_in = |folder: &str| path.parent() == Some(Path::new(folder));
@@ -241,6 +247,9 @@ impl Machine {
             ["dev", "null"] => Special::Device(Device::Null),
             ["dev", "zero"] => Special::Device(Device::Zero),
             ["dev", "random" | "urandom"] => Special::Device(Device::Random),
+            ["dev", "netsplit"] => Special::Folder,
+            ["dev", "netsplit", "sdk.jsonl"] => Special::Device(Device::Report(0)),
+            ["dev", "netsplit", "history.jsonl"] => Special::Device(Device::Report(1)),
             ["dev", "stdin"] => Special::Link("fd/0".into()),
             ["dev", "stdout"] => Special::Link("fd/1".into()),
             ["dev", "stderr"] => Special::Link("fd/2".into()),

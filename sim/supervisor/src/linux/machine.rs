@@ -23,7 +23,7 @@ use super::net::{SERVER_USER, system_files};
 use super::objects::{Device, Kind, Objects, STDIN};
 use super::overlay::Overlay;
 use super::pace::Processor;
-use super::process::{INIT, Id, Pending, Process, Thread, Zombie, all_threads, first_id};
+use super::process::{Exit, INIT, Id, Pending, Process, Thread, Zombie, all_threads, first_id};
 use super::random::{Digest, Random};
 use super::refusals::Refusals;
 use super::schedule::Scheduler;
@@ -41,8 +41,12 @@ pub(crate) struct Machine {
     pub(super) name: String,
     life: u32,
     pub(super) limits: Limits,
-    /// The user and the group of its processes, and of all files.
-    pub(super) owner: [u32; 2],
+    /// The user and the group with which its processes start, unless they are in a root.
+    owner: [u32; 2],
+    /// Whether its directory has a [`Root`](crate::Root).
+    pub(super) is_rooted: bool,
+    /// What it has written to the files for its assertions and its history.
+    pub(super) reports: [Vec<u8>; 2],
     /// Files that take the place of the machine's.
     pub(super) system_files: BTreeMap<PathBuf, Rc<[u8]>>,
     pub(super) processes: Vec<Process>,
@@ -98,9 +102,9 @@ pub(super) fn life_seed(seed: u64, name: &str, life: u32) -> u64 {
         .value()
 }
 
-/// Executes a program in a new process, and returns that with both ends of its real stdin.
+/// Executes a program in a new process, and returns that with both ends of its real stdin. One in a root is left to [`Machine::enter`].
 fn start_process(
-    id: Id,
+    (id, owner): (Id, [u32; 2]),
     (executable, invocation): (&Executable, &Invocation),
     has_direct_stdin: bool,
 ) -> Result<(Process, PipeReader, PipeWriter), StartError> {
@@ -113,8 +117,14 @@ fn start_process(
             failure.reason()
         ))
     };
-    invocation.execute(&tracee).map_err(refused)?;
-    let mut process = Process::new(id, tracee, wiring, executable.working_directory.clone());
+    if executable.owner.is_none() {
+        invocation.execute(&tracee).map_err(refused)?;
+    }
+    let place = (
+        executable.working_directory.clone(),
+        executable.owner.unwrap_or(owner),
+    );
+    let mut process = Process::new(id, tracee, wiring, place);
     process.name = invocation.file.file_name().unwrap_or_default().into();
     Ok((process, reader, writer))
 }
@@ -140,7 +150,7 @@ impl Machine {
         if let Some(network) = &start.network {
             let ports = Random::keyed(seed, "ports").next();
             machine.objects.sockets.join(network, ports);
-            machine.system_files = system_files(&start.name, network);
+            machine.system_files = system_files(&start.name, network, machine.is_rooted);
         }
         Ok(machine)
     }
@@ -169,15 +179,19 @@ impl Machine {
             matches!(executable.language, Language::Go(_)),
             first_id(start.life, seed),
         );
-        let (process, reader, writer) = start_process(first_id, (executable, invocation), is_go)?;
+        let owner = match start.network {
+            Some(_) => [SERVER_USER; 2],
+            None => [geteuid().as_raw(), getegid().as_raw()],
+        };
+        let (process, reader, writer) =
+            start_process((first_id, owner), (executable, invocation), is_go)?;
         let mut machine = Self {
             name: start.name.clone(),
             life: start.life,
             limits: start.limits,
-            owner: match start.network {
-                Some(_) => [SERVER_USER; 2],
-                None => [geteuid().as_raw(), getegid().as_raw()],
-            },
+            owner,
+            is_rooted: executable.owner.is_some(),
+            reports: Default::default(),
             system_files: BTreeMap::new(),
             processes: vec![process],
             zombies: Vec::new(),
@@ -216,9 +230,17 @@ impl Machine {
             trace: None,
         };
         machine.open_stdio()?;
-        machine.note_execution(&invocation.file);
-        machine.enter_program(0)?;
+        machine.enter(invocation)?;
         Ok(machine)
+    }
+
+    /// Prepares the current process, which [`start_process`] has made.
+    fn enter(&mut self, invocation: &Invocation) -> Result<(), StartError> {
+        if self.is_rooted {
+            return self.execute_first(invocation);
+        }
+        self.note_execution(&invocation.file);
+        Ok(self.enter_program(0).map(drop)?)
     }
 
     /// Starts a further process, which reads nothing and writes to the guest's stderr.
@@ -229,16 +251,44 @@ impl Machine {
         self.current = (0, 0);
         self.stop_direct_stdin()?;
         let id = self.next_id;
-        self.processes
-            .push(start_process(id, (executable, &executable.invocation), false)?.0);
+        self.processes.push(
+            start_process(
+                (id, self.owner),
+                (executable, &executable.invocation),
+                false,
+            )?
+            .0,
+        );
         (self.next_id, self.current) = (id + 1, (self.processes.len() - 1, 0));
         self.commands.insert(id, None);
         self.open(Kind::Device(Device::Null), libc::O_RDONLY)?;
         self.open(Kind::Output(1), libc::O_WRONLY)?;
         self.open(Kind::Output(1), libc::O_WRONLY)?;
-        self.note_execution(&executable.invocation.file);
-        self.enter_program(0)?;
+        self.enter(&executable.invocation).inspect_err(|_| {
+            let _ = self.end_process(Exit::Code(127));
+            self.commands.remove(&id);
+            self.current = (0, 0);
+        })?;
         Ok(id)
+    }
+
+    pub(crate) fn kill_command(&mut self, id: CommandId) {
+        for process in self
+            .processes
+            .iter_mut()
+            .filter(|process| process.id == id || process.group == id)
+        {
+            process.send(Pending::new(libc::SIGKILL, libc::SI_USER, INIT, 0));
+        }
+    }
+
+    pub(crate) fn take_reports(&mut self) -> [Vec<u8>; 2] {
+        std::mem::take(&mut self.reports)
+    }
+
+    /// The effective user and group of the current process. All files are theirs.
+    pub(super) fn owner(&self) -> [u32; 2] {
+        self.process().ids.owner()
     }
 
     pub(crate) fn take_ended_commands(&mut self) -> Vec<(CommandId, Ending)> {

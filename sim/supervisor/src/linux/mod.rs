@@ -11,6 +11,7 @@ mod executable;
 mod failure;
 mod frozen;
 mod identity;
+mod ids;
 mod image;
 mod kernel_files;
 mod launch;
@@ -42,7 +43,7 @@ pub(crate) use launch::remove_after_exit;
 pub(crate) use ledger::Ledger;
 pub(crate) use machine::Machine;
 pub(crate) use netsplit_raw::{go_home, within};
-pub(crate) use outside::{damage, lose_power, put_file, put_folder};
+pub(crate) use outside::{damage, ensure_folder, lose_power, put_file, put_folder};
 pub(crate) use shortage::memory_bytes;
 
 pub use netsplit_raw::Heap;

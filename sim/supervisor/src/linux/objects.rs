@@ -79,6 +79,8 @@ pub(crate) enum Device {
     Null,
     Zero,
     Random,
+    /// The file for assertions (0) or for a history (1).
+    Report(usize),
 }
 
 pub(crate) type Interests = BTreeMap<(i32, ObjectId), Interest>;

@@ -40,6 +40,14 @@ pub(crate) fn put_folder(directory: &Directory, path: &Path) -> io::Result<()> {
     put(&Overlay(directory.clone()), path, &Content::Folder, 0o700).map_err(as_io)
 }
 
+pub(crate) fn ensure_folder(directory: &Directory, path: &Path, mode: u32) -> io::Result<()> {
+    let overlay = Overlay(directory.clone());
+    match overlay.find(path) {
+        Some(_) => Ok(()),
+        None => put(&overlay, path, &Content::Folder, mode).map_err(as_io),
+    }
+}
+
 pub(crate) fn put_file(directory: &Directory, path: &Path, bytes: &[u8]) -> io::Result<()> {
     let mode = if bytes.starts_with(b"#!") {
         0o700

@@ -18,7 +18,7 @@ use nix::errno::Errno;
 use nix::libc;
 
 use super::disk::{Disk, NameChange, Named};
-use super::environment::real_path;
+use super::environment;
 use super::failure::{Failure, Result, fail};
 use super::ledger::{NAME_BYTES, Note, Times};
 use crate::{Directory, directory};
@@ -88,6 +88,25 @@ impl Overlay {
         !has_files && ledger.removed.is_empty() && ledger.inodes == 0
     }
 
+    /// Where the machine has what lies below a path of the node.
+    pub(crate) fn real_path(&self, path: &Path) -> PathBuf {
+        match &self.0.ledger().root {
+            Some(root) => root.real_path(path).into_owned(),
+            None => environment::real_path(path).into_owned(),
+        }
+    }
+
+    /// The same, unless it is a file of the image, whose digest stands for it.
+    pub(crate) fn users_path(&self, path: &Path) -> Option<PathBuf> {
+        let real = self.real_path(path);
+        let ledger = self.0.ledger();
+        let is_of_image = ledger
+            .root
+            .as_ref()
+            .is_some_and(|root| real.starts_with(&root.folder));
+        (!is_of_image).then_some(real)
+    }
+
     fn shows_machine(&self, path: &Path) -> bool {
         let removed = &self.0.ledger().removed;
         let is_removed =
@@ -97,7 +116,7 @@ impl Overlay {
 
     fn on_machine(&self, path: &Path) -> Option<Metadata> {
         self.shows_machine(path)
-            .then(|| fs::symlink_metadata(real_path(path)).ok())
+            .then(|| fs::symlink_metadata(self.real_path(path)).ok())
             .flatten()
     }
 
@@ -140,7 +159,7 @@ impl Overlay {
     pub(crate) fn locate(&self, path: &Path, is_own: bool) -> PathBuf {
         match self.0.existing() {
             Some(root) if is_own => below(root, path),
-            _ => real_path(path).into_owned(),
+            _ => self.real_path(path),
         }
     }
 
@@ -155,6 +174,7 @@ impl Overlay {
             .existing()
             .and_then(|root| fs::canonicalize(root).ok());
         root.and_then(|root| Some(Path::new("/").join(real.strip_prefix(root).ok()?)))
+            .or_else(|| self.0.ledger().root.as_ref()?.guest_path(real))
             .unwrap_or_else(|| real.to_owned())
     }
 
@@ -167,7 +187,18 @@ impl Overlay {
                 all.flatten().filter_map(named).collect()
             }),
         };
-        let mut all = entries(&real_path(path))?;
+        let mut all = entries(&self.real_path(path))?;
+        let root = self.0.ledger().root.clone();
+        let mounts = root
+            .iter()
+            .flat_map(|root| &root.mounts)
+            .filter(|(target, _)| target.parent() == Some(path));
+        all.extend(mounts.filter_map(|(target, real)| {
+            Some((
+                target.file_name()?.into(),
+                fs::metadata(real).ok()?.file_type(),
+            ))
+        }));
         all.retain(|(name, _)| self.shows_machine(&path.join(name)));
         if let Some(root) = self.0.existing() {
             all.extend(entries(&below(root, path))?);
@@ -262,12 +293,12 @@ impl Overlay {
             return Ok(());
         };
         let content = match metadata.file_type() {
-            kind if kind.is_symlink() => Content::Link(fs::read_link(real_path(path))?),
+            kind if kind.is_symlink() => Content::Link(fs::read_link(self.real_path(path))?),
             kind if !kind.is_file() => return fail(Errno::EXDEV),
             _ if !keep_bytes => Content::File(Vec::new()),
             _ => {
                 self.0.ledger().check_space(metadata.len())?;
-                Content::File(fs::read(real_path(path))?)
+                Content::File(fs::read(self.real_path(path))?)
             }
         };
         let mode = metadata.mode() & 0o7777;
@@ -282,7 +313,7 @@ impl Overlay {
         let file = if is_own {
             self.open_real(path)?
         } else {
-            File::open(real_path(path))?
+            File::open(self.real_path(path))?
         };
         let own = is_own
             .then(|| file.metadata())

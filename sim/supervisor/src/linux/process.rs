@@ -6,6 +6,7 @@ use std::path::PathBuf;
 
 use super::clocks::{Deadline, Timer};
 use super::failure::Result;
+use super::ids::Ids;
 use super::objects::ObjectId;
 use super::random::Random;
 use super::stdio::Wiring;
@@ -29,6 +30,7 @@ pub(crate) struct Process {
     pub(crate) id: Id,
     pub(crate) parent: Id,
     pub(crate) group: Id,
+    pub(crate) ids: Ids,
     pub(crate) tracee: Tracee,
     pub(crate) threads: Vec<Thread>,
     /// The thread whose vector registers are on the processor.
@@ -213,11 +215,17 @@ impl Thread {
 
 impl Process {
     /// A process that the caller starts, before it has a program.
-    pub(crate) fn new(id: Id, tracee: Tracee, wiring: Wiring, working_directory: PathBuf) -> Self {
+    pub(crate) fn new(
+        id: Id,
+        tracee: Tracee,
+        wiring: Wiring,
+        (working_directory, owner): (PathBuf, [u32; 2]),
+    ) -> Self {
         Self {
             id,
             parent: INIT,
             group: id,
+            ids: Ids::of(owner),
             stops: 0,
             tracee,
             threads: Vec::new(),

@@ -146,6 +146,14 @@ impl Machine {
         Ok(())
     }
 
+    /// The same for one of its reports.
+    pub(super) fn write_report(&mut self, index: usize, bytes: &[u8]) {
+        self.reports[index].extend_from_slice(bytes);
+        if self.reports[index].len() as u64 > self.limits.output_bytes {
+            self.ending = Some(Ending::OutputLimit(self.limits.output_bytes));
+        }
+    }
+
     /// Makes the kernel's descriptors 1 and 2 of the current process agree with the guest's.
     pub(super) fn wire_outputs(&mut self) -> Result<()> {
         for (index, number) in [1, 2].into_iter().enumerate() {

@@ -136,6 +136,14 @@ pub fn bind(
 }
 
 impl Candidates<'_> {
+    /// Whether the fault's event happened at a server that counts among the clients. Its events are about the others.
+    fn is_driver(&self) -> bool {
+        let place = self
+            .that_node
+            .and_then(|slot| slot.checked_sub(self.servers.len()));
+        place.is_some_and(|place| !self.clients[place].is_client())
+    }
+
     fn zone(&self, zone: u16) -> Few<usize> {
         let inside = |slot: &usize| self.zones[*slot] == Some(zone);
         (0..self.zones.len()).filter(inside).collect()
@@ -197,8 +205,15 @@ impl Target {
                 pick(claimants, 1, draws)
             }
             Target::Class(letter, _) => {
-                let is_one = |slot: &usize| candidates.servers[*slot].0.letter() == *letter;
-                (0..servers).filter(is_one).collect()
+                let all = candidates
+                    .servers
+                    .iter()
+                    .map(|(id, _)| id)
+                    .chain(candidates.clients);
+                all.enumerate()
+                    .filter(|(_, id)| id.letter() == *letter)
+                    .map(|(slot, _)| slot)
+                    .collect()
             }
             Target::Any => pick(
                 free().filter(|slot| candidates.up[*slot]).collect(),
@@ -210,6 +225,9 @@ impl Target {
             Target::Others => free().collect(),
             Target::All => (0..servers).collect(),
             Target::Clients => (servers..servers + candidates.clients.len()).collect(),
+            Target::ThatNode if candidates.is_driver() => {
+                Target::Any.slots(candidates, taken, draws)
+            }
             Target::ThatNode => candidates.that_node.into_iter().collect(),
             Target::Zone(zone, _) => candidates.zone(*zone),
             Target::AnyZone(zones) => {

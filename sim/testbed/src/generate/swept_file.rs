@@ -88,6 +88,9 @@ impl ScenarioGenerator {
         let mut setup = setup.clone();
         setup.contract.fault_model.clocks_apart = Some(CLOCKS_APART);
         setup.clock.offset = Span::ZERO;
+        setup.servers.truncate(setup.servers.len() - setup.drivers);
+        (mode.facts.servers)
+            .retain(|class| setup.servers.iter().any(|id| id.letter() == class.letter));
 
         let possible = fault_kinds::possible(&mode, &setup);
         if possible.is_empty() && !survives.is_empty() {

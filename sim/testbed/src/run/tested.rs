@@ -4,12 +4,14 @@
 mod count;
 mod evidence;
 mod gaps;
+mod properties;
 
 use netsplit::{Membership, OpKind, Violation};
 
 pub(super) use self::count::{operations, steps};
 pub(super) use self::gaps::gaps;
 pub use self::gaps::{Gap, Subject};
+pub use self::properties::{Properties, Property, PropertyKind};
 use crate::name::Name;
 use crate::setup::DisabledGuarantee;
 use crate::world::StoppedProcess;
@@ -28,6 +30,8 @@ pub struct Tested {
     pub faults: Vec<FaultCount>,
     /// Operations of the mode, in its order.
     pub operations: Vec<OperationCount>,
+    /// What guests have asserted.
+    pub properties: Properties,
     /// Whether a guarantee has judged answers that can be wrong without any write, such as a list of connected clients.
     pub needs_no_writes: bool,
     /// The first server that never came back from a damaged disk.
@@ -160,6 +164,7 @@ impl Tested {
             operations.for_each(|(sum, more)| sum.add(more));
             sum.left_out = sum.left_out.or_else(|| run.left_out.clone());
             sum.has_complete_cluster |= run.has_complete_cluster;
+            sum.properties.add(&run.properties);
             sum.needs_no_writes |= run.needs_no_writes;
             for violation in &run.also_violated {
                 sum.add_violation(violation);

@@ -164,6 +164,7 @@ impl<'a> Validator<'a> {
             waits_for_setup: false,
             start_seed: None,
             ends_at_violation: false,
+            drivers: 0,
             calm: self.recovery_scope(file.heal.as_ref())?,
             network,
             disk: self.disk(&file.disk, &machine)?,

@@ -99,6 +99,8 @@ pub struct Setup {
     pub waits_for_setup: bool,
     /// The seed of the machines and the network until [`Order::Vary`](crate::world::director::Order::Vary), if not that of the run.
     pub start_seed: Option<u64>,
+    /// How many of its last servers only drive the others. Faults count them among the clients.
+    pub drivers: usize,
     /// Whether the history is checked while a run goes on, and a violation ends it.
     pub ends_at_violation: bool,
     /// Placement of nodes.

@@ -81,6 +81,7 @@ pub(super) fn summary(
     if is_verbose {
         lines.extend(tested::aligned(&tested::counts(&run.tested)));
     }
+    lines.extend(run.tested.properties.table());
     let mut brief = Brief::of_run(scenario, run);
     lines.extend(
         tested::all_violations(run).map(|violation| match brief.take() {

@@ -69,7 +69,7 @@ impl Server {
     }
 
     /// The guest, unless that is only a command of `init`.
-    fn guest(&self) -> Result<&Node, String> {
+    pub(super) fn guest(&self) -> Result<&Node, String> {
         let (me, is_installing) = (self.me, self.is_installing());
         let hosted = self.hosted.as_ref().filter(|_| !is_installing);
         hosted
@@ -92,8 +92,17 @@ impl Server {
         Ok(())
     }
 
-    pub(super) fn end_operations(&mut self, run: &mut Run, ended: Vec<(CommandId, Ending)>) {
-        for (id, ending) in ended {
+    pub(super) fn end_operations(
+        &mut self,
+        run: &mut Run,
+        ended: Vec<(CommandId, Ending)>,
+        out: &mut Outbox<System>,
+    ) {
+        for ended in ended {
+            if self.end_own_command(run, &ended, out) {
+                continue;
+            }
+            let (id, ending) = ended;
             let name = self.operations.remove(&id).unwrap_or_default();
             let text = format!("`{}` on {} {ending}", printable(&name, 200), self.me);
             trace_note(format_args!("{text}"));

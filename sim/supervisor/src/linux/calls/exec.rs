@@ -2,7 +2,6 @@
 
 use std::ffi::OsString;
 use std::fs::File;
-use std::io::Write;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
@@ -31,6 +30,15 @@ const LONGEST_ARGUMENT: usize = 1 << 17;
 const LONGEST_LINE: usize = 253;
 const LONGEST_NAME: usize = 249;
 
+/// A copy of a program for the kernel, which refuses a file that the supervisor holds open for writing. Its name is its path in the guest.
+pub(super) fn memory_copy(path: &Path, original: &mut File) -> Result<File> {
+    let name = path.as_os_str().as_bytes();
+    let copy = memfd_create(&name[..name.len().min(LONGEST_NAME)], MFdFlags::MFD_CLOEXEC);
+    let mut file = File::from(copy.map_err(std::io::Error::from)?);
+    std::io::copy(original, &mut file)?;
+    Ok(file)
+}
+
 impl Machine {
     pub(super) fn execute(&mut self, path: u64, arguments: u64, environment: u64) -> Answer {
         let given = self.tracee().read_path(path)?;
@@ -41,7 +49,7 @@ impl Machine {
         Ok(outcome)
     }
 
-    /// `may_be_script` is false for the interpreter of a script that the node has written.
+    /// `may_be_script` is false for the interpreter of a script that the kernel does not see.
     fn execute_at(
         &mut self,
         path: u64,
@@ -55,12 +63,26 @@ impl Machine {
         if mode & 0o111 == 0 || mode & libc::S_IFMT != libc::S_IFREG {
             return fail(Errno::EACCES);
         }
-        let own_bytes = is_own.then(|| self.read_own_program(&found)).transpose()?;
-        if let Some(line) = own_bytes.as_ref().and_then(|it| it.strip_prefix(b"#!")) {
+        if is_own
+            && self
+                .objects
+                .is_open_for_writing(found.real()?.metadata.ino())
+        {
+            return fail(Errno::ETXTBSY);
+        }
+        let head = (is_own || self.is_rooted).then(|| self.head_of(&found.path, is_own));
+        if let Some(line) = head
+            .transpose()?
+            .as_ref()
+            .and_then(|it| it.strip_prefix(b"#!"))
+        {
             let arguments = may_be_script
                 .then(|| self.with_interpreter(line, path, arguments))
                 .ok_or(Errno::ENOEXEC)??;
             return self.execute_at(SCRATCH_LINE, arguments, environment, false);
+        }
+        if is_own || self.is_rooted {
+            return self.execute_copy(&found, arguments, environment);
         }
         // A script learns its name from this path, so links in it stay unresolved where the kernel resolves them alike.
         let mut named = self.process().working_directory.join(&given);
@@ -72,7 +94,7 @@ impl Machine {
         }
         let [named, resolved] = [&named, &found.path].map(|it| real_path(it).into_owned());
         let is_alike = std::fs::canonicalize(&named).is_ok_and(|real| real == resolved);
-        let mut file = if is_alike { named } else { resolved };
+        let file = if is_alike { named } else { resolved };
         if matches!(self.shim, Shim::Sought)
             && self.process().id == self.first_id
             && is_runtime(&file)
@@ -85,29 +107,43 @@ impl Machine {
             });
             return self.end_process(Exit::Code(0));
         }
-        self.stop_direct_stdin()?;
-        if let Some(bytes) = own_bytes {
-            file = self.offer_own_program(&found.path, &bytes)?;
-        }
-        // An `execve` that has come so far hardly fails, and afterwards the memory is gone.
-        self.release_robust_futexes(..);
-        launch::execute(self.tracee(), &file, arguments, environment)?;
-        if !is_own {
-            self.note_execution(&file);
-        }
-        self.enter_program(self.thread().mask)
-            .map_err(|failure| Failure::Lost(failure.reason()))?;
+        self.replace_program(&file, arguments, environment)?;
+        self.note_execution(&file);
         Ok(Outcome::Continue)
     }
 
-    fn read_own_program(&self, found: &Found) -> Result<Vec<u8>> {
-        match self
-            .objects
-            .is_open_for_writing(found.real()?.metadata.ino())
-        {
-            true => fail(Errno::ETXTBSY),
-            false => Ok(std::fs::read(self.overlay.locate(&found.path, true))?),
+    /// Executes a binary of which the kernel must not learn the real path: one of the node's own, or one of its root.
+    fn execute_copy(&mut self, found: &Found, arguments: u64, environment: u64) -> Answer {
+        let (file, loader) = match self.is_rooted {
+            true => self.prepare_rooted(found)?,
+            false => {
+                let real = self.overlay.locate(&found.path, true);
+                (
+                    memory_copy(&found.path, &mut File::open(real)?)?.into(),
+                    None,
+                )
+            }
+        };
+        self.lend(&file, OWN_PROGRAM_DESCRIPTOR)?;
+        self.process_mut().own_program = Some(found.path.clone());
+        let entry = self.replace_program(OWN_PROGRAM.as_ref(), arguments, environment)?;
+        if !found.real()?.is_own {
+            self.note_code(&found.path);
         }
+        loader
+            .iter()
+            .try_for_each(|name| self.restore_loader(name, entry))?;
+        Ok(Outcome::Continue)
+    }
+
+    /// Returns the entry point of the new binary.
+    fn replace_program(&mut self, file: &Path, arguments: u64, environment: u64) -> Result<u64> {
+        self.stop_direct_stdin()?;
+        // An `execve` that has come so far hardly fails, and afterwards the memory is gone.
+        self.release_robust_futexes(..);
+        launch::execute(self.tracee(), file, arguments, environment)?;
+        self.enter_program(self.thread().mask)
+            .map_err(|failure| Failure::Lost(failure.reason()))
     }
 
     /// The arguments for the interpreter that the first line of a script names: that, its one argument if it has any, the script, and
@@ -148,18 +184,12 @@ impl Machine {
             .and(Ok(SCRATCH_LIST))
     }
 
-    /// Returns the path of a copy for the kernel, which refuses the file itself since the supervisor holds that open for writing.
-    fn offer_own_program(&mut self, path: &Path, bytes: &[u8]) -> Result<PathBuf> {
-        let name = path.as_os_str().as_bytes();
-        let copy = memfd_create(&name[..name.len().min(LONGEST_NAME)], MFdFlags::MFD_CLOEXEC);
-        let mut file = File::from(copy.map_err(std::io::Error::from)?);
-        file.write_all(bytes)?;
-        let opened = self.tracee().share(&file, libc::O_RDONLY)?;
+    /// Gives the real process a file under this descriptor.
+    pub(super) fn lend(&self, file: &File, descriptor: u64) -> Result<()> {
+        let opened = self.tracee().share(file, libc::O_RDONLY)?;
         self.tracee()
-            .inject(libc::SYS_dup2, &[opened, OWN_PROGRAM_DESCRIPTOR])?;
-        self.tracee().inject(libc::SYS_close, &[opened])?;
-        self.process_mut().own_program = Some(path.to_owned());
-        Ok(OWN_PROGRAM.into())
+            .inject(libc::SYS_dup2, &[opened, descriptor])?;
+        self.tracee().inject(libc::SYS_close, &[opened]).map(drop)
     }
 
     /// A list of arguments whose first is the path of the program, if it was its name. Interpreters find their libraries and their
@@ -198,8 +228,8 @@ impl Machine {
         self.read_list(list)?.into_iter().map(read).collect()
     }
 
-    /// Prepares the current process, which has just executed a program.
-    pub(in crate::linux) fn enter_program(&mut self, mask: u64) -> Result<()> {
+    /// Prepares the current process, which has just executed a program. Returns the entry point of its binary.
+    pub(in crate::linux) fn enter_program(&mut self, mask: u64) -> Result<u64> {
         self.tracee().hosting().reset(false);
         let mut registers = self.tracee().add_pages()?;
         let has_room = self.tracee().reserve_addresses()?;
@@ -208,7 +238,7 @@ impl Machine {
         let entropy = self.entropy.bytes(16);
         let entry = self
             .tracee()
-            .replace_auxiliary_values(&registers, &entropy, self.owner)?;
+            .replace_auxiliary_values(&registers, &entropy, self.owner())?;
         let link = PathBuf::from(format!("/proc/{}/exe", self.tracee().pid()));
         let (binary, elf) = (std::fs::read_link(&link)?, Elf::open(&link));
         self.newest_binary = self.overlay.guest_path(&binary);
@@ -247,6 +277,6 @@ impl Machine {
             self.process_mut().breakpoints = self.tracee().trap_rdrand(&elf, entry)?;
             self.tracee().trap_cpuid()?;
         }
-        Ok(())
+        Ok(entry)
     }
 }

@@ -18,7 +18,7 @@ use crate::linux::clocks::SECOND;
 use crate::linux::failure::{Result, fail};
 use crate::linux::ledger::Note;
 use crate::linux::lookup::{Entry, Found, Special};
-use crate::linux::objects::Kind;
+use crate::linux::objects::{Device, Kind};
 use crate::linux::overlay::{Content, OpenFile, Real};
 
 /// The change of a note by `chmod`.
@@ -49,7 +49,11 @@ impl Machine {
     }
 
     pub(super) fn resize_open(&self, number: u64, size: u64) -> Answer {
-        self.resize(self.writable(number)?, size)
+        match self.object(number)?.kind {
+            // An SDK may empty its file, and give up if it cannot.
+            Kind::Device(Device::Report(_)) => DONE,
+            _ => self.resize(self.writable(number)?, size),
+        }
     }
 
     pub(super) fn allocate(&mut self, request: &Request) -> Answer {

@@ -12,6 +12,7 @@ mod memory;
 mod pipes;
 mod poll;
 mod processes;
+mod rooted;
 mod row;
 mod segments;
 mod signals;

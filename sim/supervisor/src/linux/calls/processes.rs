@@ -178,7 +178,7 @@ impl Machine {
     }
 
     /// Ends the current process. The guest ends with its first one.
-    pub(super) fn end_process(&mut self, exit: Exit) -> Answer {
+    pub(in crate::linux) fn end_process(&mut self, exit: Exit) -> Answer {
         self.release_robust_futexes(..);
         let Process {
             id,

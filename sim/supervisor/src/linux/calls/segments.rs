@@ -129,7 +129,7 @@ impl Machine {
     }
 
     pub(super) fn control_segment(&mut self, id: i32, command: i32, address: u64) -> Answer {
-        let ([user, group], attachments) = (self.owner.map(u64::from), self.attachments_of(id));
+        let ([user, group], attachments) = (self.owner().map(u64::from), self.attachments_of(id));
         let segment = self.segment(id)?;
         match command {
             libc::IPC_RMID => (segment.is_removed, segment.key) = (true, libc::IPC_PRIVATE),

@@ -54,6 +54,7 @@ impl Status {
             Device::Null => 3,
             Device::Zero => 5,
             Device::Random => 9,
+            Device::Report(index) => 20 + index as u64,
         };
         Self {
             device: [1, minor],
@@ -84,7 +85,7 @@ impl Status {
 
     #[rustfmt::skip]
     pub(super) fn tell_stat(&self, machine: &Machine, address: u64) -> Answer {
-        let [user, group] = machine.owner.map(u64::from);
+        let [user, group] = machine.owner().map(u64::from);
         let [[a, a_ns], [m, m_ns], [c, c_ns]] = self.split_times();
         machine.tell(address, &[
             self.device_number(), self.inode, self.links, u64::from(self.mode) | user << 32, group,
@@ -95,7 +96,7 @@ impl Status {
 
     #[rustfmt::skip]
     pub(super) fn tell_statx(&self, machine: &Machine, address: u64) -> Answer {
-        let [user, group] = machine.owner.map(u64::from);
+        let [user, group] = machine.owner().map(u64::from);
         let [[a, a_ns], [m, m_ns], [c, c_ns]] = self.split_times();
         let mut words = vec![
             u64::from(libc::STATX_BASIC_STATS) | BLOCK << 32, 0, self.links | user << 32,
@@ -280,6 +281,9 @@ impl Machine {
             Kind::Device(Device::Null) => "/dev/null".to_owned(),
             Kind::Device(Device::Zero) => "/dev/zero".to_owned(),
             Kind::Device(Device::Random) => "/dev/urandom".to_owned(),
+            Kind::Device(Device::Report(index)) => {
+                [crate::SDK_FILE, crate::HISTORY_FILE][*index].to_owned()
+            }
             Kind::Event { .. } => "anon_inode:[eventfd]".to_owned(),
             Kind::Timer => "anon_inode:[timerfd]".to_owned(),
             Kind::Epoll(_) => "anon_inode:[eventpoll]".to_owned(),

@@ -13,7 +13,7 @@ use crate::linux::Machine;
 use crate::linux::clocks::{Deadline, NEVER};
 use crate::linux::disk::{Disk, Scope, WHOLE, WRITE_BACK_INTERVAL};
 use crate::linux::failure::{Result, fail};
-use crate::linux::objects::{Kind, ObjectId, Objects};
+use crate::linux::objects::{Device, Kind, ObjectId, Objects};
 use crate::linux::overlay::{OpenFile, Overlay};
 use crate::linux::process::{Reason, all_threads};
 use crate::linux::x86_64::PAGE_SIZE;
@@ -100,7 +100,7 @@ impl Machine {
                 Some(self.object_id(number)?),
                 result,
             ),
-            Kind::File(_) => value(result),
+            Kind::File(_) | Kind::Device(Device::Report(_)) => value(result),
             Kind::Folder { path, .. } => {
                 let own = self.overlay.find(path).filter(|it| it.is_own);
                 let inode = own.map_or(0, |it| {

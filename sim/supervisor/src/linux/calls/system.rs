@@ -10,6 +10,7 @@ use super::{Answer, DONE, LONGEST_TRANSFER, Request, value};
 use crate::linux::Machine;
 use crate::linux::clocks::SECOND;
 use crate::linux::failure::fail;
+use crate::linux::ids::UNCHANGED;
 use crate::linux::kernel_files::MEMORY_BYTES;
 use crate::linux::launch::STACK_BYTES;
 use crate::linux::tracee::bytes_of;
@@ -76,15 +77,35 @@ impl Machine {
         }
     }
 
-    /// Writes one id as the real, the effective and the saved one.
-    pub(super) fn tell_ids(&self, request: &Request, id: u32) -> Answer {
-        let mut places = request.arguments[..3].iter();
-        (places.try_for_each(|place| self.tracee().write(*place, &id.to_le_bytes()))).and(DONE)
+    /// Writes the real, the effective and the saved id of the user (0) or of the group (1).
+    pub(super) fn tell_ids(&self, request: &Request, kind: usize) -> Answer {
+        let mut places = request.arguments.iter().zip(self.process().ids.0[kind]);
+        (places.try_for_each(|(place, id)| self.tracee().write(*place, &id.to_le_bytes())))
+            .and(DONE)
     }
 
-    /// Lets a call that sets ids of a user or group succeed if each is one that changes nothing.
-    pub(super) fn keep_ids(&mut self, request: &Request, ids: &[u64], unchanged: &[u32]) -> Answer {
-        match ids.iter().all(|id| unchanged.contains(&(*id as u32))) {
+    /// Sets them.
+    pub(super) fn set_ids(&mut self, request: &Request, kind: usize, ids: [u64; 3]) -> Answer {
+        match self.process_mut().ids.set(kind, ids.map(|id| id as u32)) {
+            true => DONE,
+            // A program that has given root up checks that it cannot get it back.
+            false if self.is_rooted => fail(Errno::EPERM),
+            false => self.refuse(request, Errno::EPERM),
+        }
+    }
+
+    /// Sets all three for root, and the effective one for others.
+    pub(super) fn set_id(&mut self, request: &Request, kind: usize, id: u64) -> Answer {
+        let others = if self.process().ids.is_root() {
+            id
+        } else {
+            UNCHANGED.into()
+        };
+        self.set_ids(request, kind, [others, id, others])
+    }
+
+    pub(super) fn set_groups(&mut self, request: &Request) -> Answer {
+        match self.is_rooted && self.process().ids.is_root() {
             true => DONE,
             false => self.refuse(request, Errno::EPERM),
         }

@@ -312,19 +312,19 @@ table! { |m, call|
         SYS_capget(Ptr, Ptr to) => m.tell_optional(to, &[0; 12]);
         /// A guest has no capabilities, and gets none.
         SYS_capset(Ptr, Ptr sets) => m.keep_capabilities(sets);
-        SYS_getuid() => value(m.owner[0]);
-        SYS_geteuid() => value(m.owner[0]);
-        SYS_getgid() => value(m.owner[1]);
-        SYS_getegid() => value(m.owner[1]);
-        SYS_getresuid(Ptr, Ptr, Ptr) => m.tell_ids(call, m.owner[0]);
-        SYS_getresgid(Ptr, Ptr, Ptr) => m.tell_ids(call, m.owner[1]);
-        /// The id must be the guest's own.
-        SYS_setuid(Int id) => m.keep_ids(call, &[id], &[m.owner[0]]);
-        SYS_setgid(Int id) => m.keep_ids(call, &[id], &[m.owner[1]]);
-        SYS_setreuid(Int real, Int effective) => m.keep_ids(call, &[real, effective], &[m.owner[0], u32::MAX]);
-        SYS_setregid(Int real, Int effective) => m.keep_ids(call, &[real, effective], &[m.owner[1], u32::MAX]);
-        SYS_setresuid(Int real, Int effective, Int saved) => m.keep_ids(call, &[real, effective, saved], &[m.owner[0], u32::MAX]);
-        SYS_setresgid(Int real, Int effective, Int saved) => m.keep_ids(call, &[real, effective, saved], &[m.owner[1], u32::MAX]);
+        SYS_getuid() => value(m.process().ids.0[0][0]);
+        SYS_geteuid() => value(m.owner()[0]);
+        SYS_getgid() => value(m.process().ids.0[1][0]);
+        SYS_getegid() => value(m.owner()[1]);
+        SYS_getresuid(Ptr, Ptr, Ptr) => m.tell_ids(call, 0);
+        SYS_getresgid(Ptr, Ptr, Ptr) => m.tell_ids(call, 1);
+        /// Only root, as in an image, can take another id. All files belong to the user who looks at them.
+        SYS_setuid(Int id) => m.set_id(call, 0, id);
+        SYS_setgid(Int id) => m.set_id(call, 1, id);
+        SYS_setreuid(Int real, Int effective) => m.set_ids(call, 0, [real, effective, real]);
+        SYS_setregid(Int real, Int effective) => m.set_ids(call, 1, [real, effective, real]);
+        SYS_setresuid(Int real, Int effective, Int saved) => m.set_ids(call, 0, [real, effective, saved]);
+        SYS_setresgid(Int real, Int effective, Int saved) => m.set_ids(call, 1, [real, effective, saved]);
         SYS_getgroups(): Ignore;
         SYS_sched_setaffinity(): Ignore;
         SYS_sched_setscheduler(): Ignore;
@@ -332,7 +332,8 @@ table! { |m, call|
         SYS_setpriority(): Ignore;
         SYS_ioprio_set(): Ignore;
         SYS_ioprio_get(): Ignore;
-        SYS_setgroups(Int, Ptr): Refuse(EPERM);
+        /// It has no effect, and fails for all but root.
+        SYS_setgroups(Int, Ptr) => m.set_groups(call);
         SYS_chroot(Path): Refuse(EPERM);
     }
     [

@@ -208,7 +208,7 @@ impl Machine {
                 .timers
                 .get_mut(&id)
                 .and_then(|timer| counter(timer.expire(self.clocks.now))),
-            Kind::Device(Device::Null) => Some(Vec::new()),
+            Kind::Device(Device::Null | Device::Report(_)) => Some(Vec::new()),
             Kind::Device(Device::Zero) => Some(vec![0; most]),
             Kind::Device(Device::Random) => Some(self.entropy.bytes(most)),
             Kind::File(open) => {
@@ -388,6 +388,7 @@ impl Machine {
                     _ => self.sync_descriptor(number, offset..offset + length, length),
                 };
             }
+            &mut Kind::Device(Device::Report(index)) => self.write_report(index, &bytes),
             Kind::Device(_) => {}
             _ => return fail(Errno::EINVAL),
         }

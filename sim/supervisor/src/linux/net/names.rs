@@ -17,8 +17,12 @@ const TYPE_PTR: u8 = 12;
 /// The user and the group of a guest on a network. Many servers refuse to run as root, and a run must not depend on who starts it.
 pub(crate) const SERVER_USER: u32 = 1000;
 
-/// The files that take the place of the machine's.
-pub(crate) fn system_files(name: &str, network: &Network) -> BTreeMap<PathBuf, Rc<[u8]>> {
+/// The files that take the place of the machine's. A root keeps all but the first three, as under Docker.
+pub(crate) fn system_files(
+    name: &str,
+    network: &Network,
+    is_rooted: bool,
+) -> BTreeMap<PathBuf, Rc<[u8]>> {
     // Other names can fail or change, and some runtimes read this file only once.
     let hosts = format!("127.0.0.1 localhost\n{} {name}\n", network.address);
     let users = format!(
@@ -27,8 +31,8 @@ pub(crate) fn system_files(name: &str, network: &Network) -> BTreeMap<PathBuf, R
     let files = [
         ("hosts", hosts),
         ("hostname", format!("{name}\n")),
-        ("host.conf", "multi on\n".to_owned()),
         ("resolv.conf", format!("nameserver {}\n", NAME_SERVER.ip())),
+        ("host.conf", "multi on\n".to_owned()),
         (
             "nsswitch.conf",
             "passwd: files\ngroup: files\nhosts: files dns\n".to_owned(),
@@ -41,7 +45,8 @@ pub(crate) fn system_files(name: &str, network: &Network) -> BTreeMap<PathBuf, R
     ];
     let file =
         |(name, text): (&str, String)| (PathBuf::from("/etc").join(name), text.into_bytes().into());
-    files.into_iter().map(file).collect()
+    let count = if is_rooted { 3 } else { files.len() };
+    files.into_iter().take(count).map(file).collect()
 }
 
 /// The response to a DNS query (RFC 1035, section 4). Hosts have records of the types A and PTR.
@@ -67,8 +72,13 @@ pub(super) fn answer(query: &[u8], hosts: &Hosts) -> Option<Vec<u8>> {
         let first = names
             .first()
             .filter(|_| is_asked(&format!("{d}.{c}.{b}.{a}.in-addr.arpa")));
-        records
-            .extend(first.map(|it| (TYPE_PTR, [&[it.len() as u8], it.as_bytes(), &[0]].concat())));
+        let label = |label: &str| [&[label.len() as u8], label.as_bytes()].concat();
+        records.extend(first.map(|name| {
+            (
+                TYPE_PTR,
+                name.split('.').chain([""]).flat_map(label).collect(),
+            )
+        }));
     }
     let no_such_name = if records.is_empty() { 3 } else { 0 };
     records.retain(|it| query[end + 1..end + 3] == [0, it.0]);

@@ -82,6 +82,12 @@ pub(in crate::run) fn gaps(tested: &Tested, is_starved: bool) -> Vec<Gap> {
         Some(gap(Subject::Guarantee, it.name.into(), text?))
     }));
     gaps.extend(tested.lost_replica());
+    gaps.extend(
+        tested
+            .properties
+            .unmet()
+            .map(|text| gap(Subject::Guarantee, "assertion".into(), text)),
+    );
     let mut essential = tested.missing_evidence();
     // An idle workload explains each of its operations.
     let is_told = |gap: &Gap| {

@@ -5,8 +5,8 @@
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use netsplit::Time;
 use netsplit::hash::mix;
+use netsplit::{Span, Time};
 
 use super::ScheduledFault;
 use super::starts::Start;
@@ -30,6 +30,8 @@ pub enum Order {
     Strike(Box<FaultSpec>),
     /// The fault of the `Strike` with this index ends now.
     End(usize),
+    /// All faults end now, and no other begins for so long.
+    Calm(Span),
     /// The fault phase ends, and the recovery begins.
     Recover,
     /// The run ends.
@@ -71,6 +73,7 @@ impl Environment<'_> {
                 Order::Vary(seed) => self.vary_machines(nodes, mix(seed)),
                 Order::Strike(spec) => self.strike_now(nodes, &spec),
                 Order::End(index) => self.end_now(nodes, self.setup.faults.len() + index),
+                Order::Calm(span) => self.calm(nodes, span),
                 Order::Recover if self.over || self.schedule.over => {}
                 Order::Recover => self.recover(nodes),
                 Order::Finish => {
@@ -117,10 +120,24 @@ impl Environment<'_> {
         self.begin_fault(nodes, fault);
     }
 
+    fn calm(&mut self, nodes: &mut dyn Processes, span: Span) {
+        self.schedule.calm_until = self.schedule.calm_until.max(self.now + span);
+        for fault in 0..self.schedule.faults.len() {
+            let this = &self.schedule.faults[fault];
+            if this.began_at <= self.now && !this.is_step() && !this.is_ended {
+                self.end_fault(nodes, fault);
+            }
+        }
+    }
+
     fn end_now(&mut self, nodes: &mut dyn Processes, spec: usize) {
-        let Some(fault) = self.schedule.faults.iter().position(|it| it.spec == spec) else {
-            return;
-        };
+        if let Some(fault) = self.schedule.faults.iter().position(|it| it.spec == spec) {
+            self.end_fault(nodes, fault);
+        }
+    }
+
+    fn end_fault(&mut self, nodes: &mut dyn Processes, fault: usize) {
+        let spec = self.schedule.faults[fault].spec;
         self.schedule.faults[fault].is_ended = true;
         for part in 0..self.schedule.faults[fault].parts.len() {
             self.toggle_part(nodes, fault, part, false);

@@ -53,6 +53,8 @@ pub(crate) struct FaultSchedule {
     pub(crate) records: Vec<FaultRecord>,
     /// Whether the fault phase is over: no fault begins or ends any more.
     pub(crate) over: bool,
+    /// No fault begins before this time.
+    calm_until: Time,
     /// When it ended, or [`Time::NEVER`].
     pub(crate) ended: Time,
     /// For each specification, the fault that waits for its event or for a matching target.
@@ -160,6 +162,7 @@ impl FaultSchedule {
             faults,
             records: Vec::new(),
             over: false,
+            calm_until: Time::ZERO,
             ended: Time::NEVER,
             waiting: SortedMap::new(),
             triggers: Vec::new(),
@@ -250,6 +253,9 @@ impl Environment<'_> {
             }
         }
         let this = &self.schedule.faults[fault];
+        if self.now < self.schedule.calm_until && !this.is_step() {
+            return nodes.schedule(self.schedule.calm_until, EnvEvent::Fault(fault));
+        }
         let spec = this.spec;
         if this.after.is_some() && this.that_node.is_none() {
             self.schedule.waiting.insert(spec, fault);
@@ -363,7 +369,8 @@ impl Environment<'_> {
                 .then(|| nodes.role(slot).map(|role| self.setup.held(role)))
                 .flatten()
         };
-        let roles: Few<_> = (0..self.servers)
+        let servers = self.servers - self.setup.drivers;
+        let roles: Few<_> = (0..servers)
             .map(|slot| (self.ids[slot], role(slot)))
             .collect();
         let up: Few<bool> = (self.machines[..self.servers].iter())
@@ -371,7 +378,7 @@ impl Environment<'_> {
             .collect();
         let candidates = Candidates {
             servers: &roles,
-            clients: &self.ids[self.servers..],
+            clients: &self.ids[servers..],
             up: &up,
             zones: &self.zones,
             that_node: self.schedule.faults[fault].that_node,

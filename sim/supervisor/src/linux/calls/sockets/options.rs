@@ -36,7 +36,7 @@ impl Machine {
 
     pub(in crate::linux::calls) fn get_option(&mut self, request: &Request) -> Answer {
         let [number, level, name, address, length, _] = request.arguments;
-        let (key, [user, group]) = ((level as i32, name as i32), self.owner);
+        let (key, [user, group]) = ((level as i32, name as i32), self.owner());
         let first = self.first_id;
         let socket = self.socket_mut(number)?;
         let int = |value: i32| value.to_le_bytes().to_vec();

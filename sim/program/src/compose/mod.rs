@@ -1,0 +1,187 @@
+//! Compose files, by the Compose specification. `file` has the YAML, `variables` the interpolation, and `service` each key.
+
+mod file;
+mod service;
+mod variables;
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::Arc;
+
+use netsplit_testbed::scenario::ScenarioError;
+use serde_norway::Value;
+
+use self::file::{File, read_text, text_of};
+use crate::container::image::Image;
+use crate::container::service::Service;
+
+/// The services of a compose file, in its order.
+pub(crate) struct Project {
+    file: File,
+    pub(crate) name: String,
+    pub(crate) services: Vec<Service>,
+}
+
+impl Project {
+    /// `missing` makes the error if there is no such file.
+    pub(crate) fn read(
+        path: &Path,
+        missing: impl Fn(String) -> ScenarioError,
+    ) -> Result<Project, ScenarioError> {
+        let file = File::read(read_text(path, missing)?)?;
+        if file.top.get("include").is_some() {
+            return Err(file.refuse(
+                &["include"],
+                "make one file of them, with `docker compose config`",
+            ));
+        }
+        let of_folder = file
+            .folder
+            .file_name()
+            .unwrap_or_default()
+            .to_string_lossy()
+            .to_lowercase();
+        let of_folder = of_folder.replace(
+            |letter: char| !letter.is_ascii_alphanumeric() && !"-_".contains(letter),
+            "",
+        );
+        let name = file
+            .variable("COMPOSE_PROJECT_NAME")
+            .or(text_of(&file.top["name"]))
+            .unwrap_or(of_folder);
+        let profiles = file.variable("COMPOSE_PROFILES").unwrap_or_default();
+        let is_active = |service: &Value| {
+            let is_chosen = |own: &Value| {
+                profiles
+                    .split(',')
+                    .any(|profile| profile == "*" || own == profile)
+            };
+            service["profiles"]
+                .as_sequence()
+                .is_none_or(|own| own.is_empty() || own.iter().any(is_chosen))
+        };
+        let all = file.top["services"].as_mapping().into_iter().flatten();
+        let names = all
+            .filter(|(_, service)| is_active(service))
+            .filter_map(|(name, _)| text_of(name));
+        let mut services = names
+            .map(|service| service::read(&file, &name, &service))
+            .collect::<Result<Vec<_>, _>>()?;
+        services.retain(|service| service.replicas > 0);
+        if services.is_empty() {
+            return Err(file
+                .error(&["services"], "this compose file has no service")
+                .help("list them under `services`"));
+        }
+        let mut project = Project {
+            file,
+            name,
+            services,
+        };
+        project.add_links()?;
+        project.check_volumes()?;
+        project.check_dependencies()?;
+        Ok(project)
+    }
+
+    /// The image of a service.
+    pub(crate) fn image(&self, service: &Service) -> Result<Arc<Image>, ScenarioError> {
+        Image::find(&service.image, &self.file.folder).map_err(|lack| {
+            let (message, help) = lack.explain(&service.image, service.build.as_deref());
+            self.error(service, "image", message).help(help)
+        })
+    }
+
+    /// An error at a key of a service.
+    pub(crate) fn error(
+        &self,
+        service: &Service,
+        key: &str,
+        message: impl Into<String>,
+    ) -> ScenarioError {
+        self.file.error(&["services", &service.name, key], message)
+    }
+
+    /// Makes the name of each link one of the linked service.
+    fn add_links(&mut self) -> Result<(), ScenarioError> {
+        for name in Vec::from_iter(self.services.iter().map(|service| service.name.clone())) {
+            let keys = self.file.service(&name)?;
+            let links = keys
+                .get("links")
+                .and_then(Value::as_sequence)
+                .into_iter()
+                .flatten();
+            for (linked, alias) in links.filter_map(|link| link.as_str()?.split_once(':')) {
+                let linked = self
+                    .services
+                    .iter_mut()
+                    .filter(|service| service.name == linked);
+                linked.for_each(|service| service.names.push(alias.to_owned()));
+            }
+        }
+        Ok(())
+    }
+
+    fn check_volumes(&self) -> Result<(), ScenarioError> {
+        let mut users = BTreeMap::new();
+        for service in &self.services {
+            for volume in service
+                .mounts
+                .iter()
+                .filter_map(|mount| mount.volume.as_ref())
+            {
+                let other = users
+                    .insert(volume, &service.name)
+                    .filter(|other| **other != service.name);
+                if let Some(other) = other.or((service.replicas > 1).then_some(&service.name)) {
+                    let help = format!(
+                        "nodes share no disk, and `{other}` has the volume `{volume}` too: give each its own"
+                    );
+                    return Err(self
+                        .file
+                        .refuse(&["services", &service.name, "volumes"], help));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Drops the dependencies on services that do not run, and refuses those that would wait for ever.
+    fn check_dependencies(&mut self) -> Result<(), ScenarioError> {
+        let running = Vec::from_iter(self.services.iter().map(|service| service.name.clone()));
+        for service in &mut self.services {
+            if let Some((name, _)) = service
+                .depends_on
+                .iter()
+                .find(|(name, _)| self.file.top["services"].get(name).is_none())
+            {
+                return Err(self.file.invalid(
+                    &["services", &service.name, "depends_on"],
+                    format!("there is no service `{name}`"),
+                ));
+            }
+            service
+                .depends_on
+                .retain(|(name, _)| running.contains(name));
+        }
+        let mut waiting = Vec::from_iter(&self.services);
+        let waits = |service: &Service, all: &[&Service]| {
+            service
+                .depends_on
+                .iter()
+                .any(|(name, _)| all.iter().any(|other| other.name == *name))
+        };
+        while let Some(place) = waiting.iter().position(|service| !waits(service, &waiting)) {
+            waiting.remove(place);
+        }
+        let help = "these services wait for each other: let one of them start at once";
+        waiting.first().map_or(Ok(()), |service| {
+            Err(self
+                .file
+                .invalid(&["services", &service.name, "depends_on"], help))
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests;

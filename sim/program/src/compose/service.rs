@@ -1,0 +1,380 @@
+//! The keys of a service. Each is simulated, passed over, or refused.
+
+use std::path::PathBuf;
+
+use docker_compose_types as spec;
+use netsplit_testbed::scenario::ScenarioError;
+use serde::de::DeserializeOwned;
+use serde_norway::Value;
+
+use super::file::{File, read_text, read_variables, text_of};
+use crate::container::service::{Condition, Mount, Restart, Service, signal_number};
+use crate::templates::split;
+
+/// The keys that have no meaning here: they are about the host, its resources or its protection.
+const PASSED_OVER: &str = "annotations attach blkio_config cap_add cap_drop cgroup cgroup_parent cpu_count cpu_percent cpu_period \
+    cpu_quota cpu_rt_period cpu_rt_runtime cpu_shares cpus cpuset develop dns dns_opt dns_search domainname expose group_add init isolation \
+    label_file labels logging mac_address mem_limit mem_reservation mem_swappiness memswap_limit oom_kill_disable oom_score_adj pids_limit \
+    platform ports privileged profiles pull_policy read_only runtime security_opt shm_size stdin_open stop_grace_period storage_opt sysctls \
+    tty ulimits userns_mode";
+
+const MOST_REPLICAS: u32 = 250;
+
+/// The items of a list, or else the value by itself.
+fn listed(value: &Value) -> &[Value] {
+    value
+        .as_sequence()
+        .map_or(std::slice::from_ref(value), Vec::as_slice)
+}
+
+/// Reads one key of a service.
+struct Reader<'a> {
+    file: &'a File,
+    project: &'a str,
+    path: [&'a str; 3],
+    value: &'a Value,
+}
+
+/// Reads a service of the project with this name.
+pub(super) fn read(file: &File, project: &str, name: &str) -> Result<Service, ScenarioError> {
+    let mut service = Service {
+        name: name.to_owned(),
+        names: vec![name.to_owned()],
+        replicas: 1,
+        ..Service::default()
+    };
+    let keys = file.service(name)?;
+    let mut keys = Vec::from_iter(keys.iter().filter(|(_, value)| !value.is_null()));
+    // `environment` overrides `env_file`, wherever it stands.
+    keys.sort_by_key(|(key, _)| *key != "env_file");
+    for (key, value) in keys {
+        let path = ["services", name, key.as_str().unwrap_or_default()];
+        Reader {
+            file,
+            project,
+            path,
+            value,
+        }
+        .read(&mut service)?;
+    }
+    if service.image.is_empty() {
+        let help = "give it an `image`, or a `build`";
+        service
+            .build
+            .as_ref()
+            .ok_or_else(|| file.invalid(&["services", name], help))?;
+        service.image = format!("{project}-{name}");
+    }
+    Ok(service)
+}
+
+impl Reader<'_> {
+    fn invalid(&self, help: impl Into<String>) -> ScenarioError {
+        self.file.invalid(&self.path, help)
+    }
+
+    fn typed<T: DeserializeOwned>(&self, value: &Value, help: &str) -> Result<T, ScenarioError> {
+        T::deserialize(value.clone()).map_err(|_| self.invalid(help))
+    }
+
+    fn text(&self, value: &Value) -> Result<String, ScenarioError> {
+        text_of(value).ok_or_else(|| self.invalid("write a string"))
+    }
+
+    fn read(&self, service: &mut Service) -> Result<(), ScenarioError> {
+        let value = self.value;
+        match self.path[2] {
+            "image" => service.image = self.text(value)?,
+            "build" => service.build = Some(self.build()),
+            "entrypoint" => service.entrypoint = Some(self.words()?),
+            "command" => service.command = Some(self.words()?),
+            "env_file" => self.read_env_files(service)?,
+            "environment" => self.read_environment(service)?,
+            "user" => service.user = Some(self.text(value)?),
+            "working_dir" => service.working_dir = Some(self.text(value)?),
+            "hostname" => service.hostname = Some(self.text(value)?),
+            "container_name" => service.names.push(self.text(value)?),
+            "networks" => self.read_networks(service)?,
+            "extra_hosts" => self.read_extra_hosts(service),
+            "volumes" | "tmpfs" | "secrets" | "configs" => {
+                for item in listed(value) {
+                    service.mounts.push(self.mount(item)?);
+                }
+            }
+            "depends_on" => service.depends_on.extend(self.dependencies()?),
+            "links" => {
+                let linked = listed(value)
+                    .iter()
+                    .filter_map(|link| link.as_str()?.split(':').next());
+                service
+                    .depends_on
+                    .extend(linked.map(|name| (name.to_owned(), Condition::Started)));
+            }
+            "healthcheck" => service.health = self.health()?,
+            "restart" => service.restart = self.restart(value)?,
+            "scale" => service.replicas = self.replicas(value)?,
+            "deploy" => {
+                if let Some(replicas) = value.get("replicas") {
+                    service.replicas = self.replicas(replicas)?;
+                }
+                if let Some(policy) = value.get("restart_policy") {
+                    service.restart =
+                        self.restart(policy.get("condition").unwrap_or(&"any".into()))?;
+                }
+            }
+            "stop_signal" => {
+                let number = signal_number(&self.text(value)?);
+                service.stop_signal =
+                    Some(number.ok_or_else(|| {
+                        self.invalid("write a signal such as SIGINT, or its number")
+                    })?);
+            }
+            "network_mode" if *value == "bridge" => {}
+            key if key.starts_with("x-")
+                || PASSED_OVER.split_whitespace().any(|known| known == key) => {}
+            _ => {
+                let help = "remove it: each service is a machine of its own, with its own address, processes and disk";
+                return Err(self.file.refuse(&self.path, help));
+            }
+        }
+        Ok(())
+    }
+
+    /// The arguments of `docker build`.
+    fn build(&self) -> String {
+        let context = self.value.as_str().or(self.value["context"].as_str());
+        let context = self
+            .file
+            .folder
+            .join(context.unwrap_or("."))
+            .components()
+            .collect::<PathBuf>();
+        let word = |path: &PathBuf| netsplit_format::source::shell_word(&path.to_string_lossy());
+        let file = self.value["dockerfile"]
+            .as_str()
+            .map(|name| format!("-f {} ", word(&context.join(name))));
+        file.unwrap_or_default() + &word(&context)
+    }
+
+    fn words(&self) -> Result<Vec<String>, ScenarioError> {
+        match self.value {
+            // A shell would end the command at a `#`, and Compose does not.
+            Value::String(line) => {
+                let words = split(&line.replace('#', "\0")).map_err(|why| self.invalid(why))?;
+                Ok(words.iter().map(|word| word.replace('\0', "#")).collect())
+            }
+            list => listed(list).iter().map(|word| self.text(word)).collect(),
+        }
+    }
+
+    fn read_env_files(&self, service: &mut Service) -> Result<(), ScenarioError> {
+        for item in listed(self.value) {
+            let path = self
+                .file
+                .folder
+                .join(self.text(item.get("path").unwrap_or(item))?);
+            if path.exists() || item["required"] != false {
+                let source = read_text(&path, |why| self.invalid(why))?;
+                read_variables(
+                    &source,
+                    &|name| self.file.variable(name),
+                    &mut service.environment,
+                )?;
+            }
+        }
+        Ok(())
+    }
+
+    fn read_environment(&self, service: &mut Service) -> Result<(), ScenarioError> {
+        let pairs: Vec<(String, Option<String>)> =
+            match self.typed(self.value, "write a list of NAME=value, or a mapping")? {
+                spec::Environment::KvPair(pairs) => pairs
+                    .into_iter()
+                    .map(|(name, value)| (name, value.map(|value| value.to_string())))
+                    .collect(),
+                spec::Environment::List(lines) => {
+                    let pair = |line: &String| {
+                        line.split_once('=')
+                            .map_or((line.clone(), None), |(name, value)| {
+                                (name.into(), Some(value.into()))
+                            })
+                    };
+                    lines.iter().map(pair).collect()
+                }
+            };
+        for (name, value) in pairs {
+            let value = value.or_else(|| self.file.variable(&name));
+            service.environment.extend(value.map(|value| (name, value)));
+        }
+        Ok(())
+    }
+
+    /// All networks are one here.
+    fn read_networks(&self, service: &mut Service) -> Result<(), ScenarioError> {
+        for settings in self
+            .value
+            .as_mapping()
+            .into_iter()
+            .flat_map(|networks| networks.values())
+        {
+            service
+                .names
+                .extend(listed(&settings["aliases"]).iter().filter_map(text_of));
+            if let Some(address) = settings.get("ipv4_address") {
+                let address = self.typed(address, "write an address such as 172.20.0.2")?;
+                if service.address.replace(address).is_some() {
+                    return Err(self.file.refuse(
+                        &self.path,
+                        "a node has one address: keep one `ipv4_address`",
+                    ));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// No node reaches the host, so its name stays unknown.
+    fn read_extra_hosts(&self, service: &mut Service) {
+        let lines = listed(self.value)
+            .iter()
+            .filter_map(|line| line.as_str()?.split_once([':', '=']));
+        let pairs = self
+            .value
+            .as_mapping()
+            .into_iter()
+            .flatten()
+            .filter_map(|(name, address)| name.as_str().zip(address.as_str()));
+        service.extra_hosts.extend(
+            lines
+                .chain(pairs)
+                .filter_map(|(name, address)| Some((name.to_owned(), address.parse().ok()?))),
+        );
+    }
+
+    fn mount(&self, item: &Value) -> Result<Mount, ScenarioError> {
+        let (source, target, is_file) = match self.path[2] {
+            "tmpfs" => (
+                None,
+                self.text(item)?
+                    .split(':')
+                    .next()
+                    .unwrap_or_default()
+                    .into(),
+                false,
+            ),
+            "volumes" => match self.typed(
+                item,
+                "write SOURCE:TARGET, or a mapping with `type` and `target`",
+            )? {
+                spec::Volumes::Advanced(volume) => {
+                    (volume.source, volume.target.into(), volume._type == "bind")
+                }
+                spec::Volumes::Simple(text) => match Vec::from_iter(text.split(':'))[..] {
+                    [source, target, ..] => (
+                        Some(source.to_owned()),
+                        target.into(),
+                        source.starts_with(['.', '/', '~']),
+                    ),
+                    _ => (None, text.into(), false),
+                },
+            },
+            kind => {
+                let name = self.text(item.get("source").unwrap_or(item))?;
+                let file = self.file.top[kind][&name]["file"].as_str();
+                let file = file.ok_or_else(|| {
+                    self.file
+                        .refuse(&self.path, format!("give `{name}` a `file` under `{kind}`"))
+                })?;
+                let folder = PathBuf::from(if kind == "secrets" {
+                    "/run/secrets"
+                } else {
+                    "/"
+                });
+                (
+                    Some(file.to_owned()),
+                    folder.join(item["target"].as_str().unwrap_or(&name)),
+                    true,
+                )
+            }
+        };
+        if is_file
+            && source
+                .as_ref()
+                .is_some_and(|source| source.ends_with(".sock"))
+        {
+            return Err(self.file.refuse(
+                &self.path,
+                "remove the socket: a node reaches nothing outside the simulation",
+            ));
+        }
+        let real = |source: &String| match source.strip_prefix("~/").zip(std::env::home_dir()) {
+            Some((rest, home)) => home.join(rest),
+            None => self.file.folder.join(source),
+        };
+        Ok(Mount {
+            target,
+            source: source.as_ref().filter(|_| is_file).map(real),
+            volume: source
+                .filter(|_| !is_file)
+                .map(|name| format!("{}_{name}", self.project)),
+        })
+    }
+
+    fn dependencies(&self) -> Result<Vec<(String, Condition)>, ScenarioError> {
+        let help = "write a list of services, or for each a `condition`: service_started, service_healthy or service_completed_successfully";
+        let all = match self.typed(self.value, help)? {
+            spec::DependsOnOptions::Simple(names) => {
+                return Ok(names
+                    .into_iter()
+                    .map(|name| (name, Condition::Started))
+                    .collect());
+            }
+            spec::DependsOnOptions::Conditional(all) => all,
+        };
+        let read = |(name, awaited): (String, spec::DependsCondition)| match &*awaited.condition {
+            "service_started" => Ok((name, Condition::Started)),
+            "service_healthy" => Ok((name, Condition::Healthy)),
+            "service_completed_successfully" => Ok((name, Condition::Completed)),
+            _ => Err(self.invalid(help)),
+        };
+        all.into_iter().map(read).collect()
+    }
+
+    fn health(&self) -> Result<Option<Vec<String>>, ScenarioError> {
+        if self.value["disable"] == true {
+            return Ok(Some(Vec::new()));
+        }
+        let test = self.value.get("test").map(|test| {
+            self.typed(
+                test,
+                "write its `test` as a string, or as a list of strings",
+            )
+        });
+        Ok(test.transpose()?.map(|test| match test {
+            spec::HealthcheckTest::Single(line) => vec!["CMD-SHELL".to_owned(), line],
+            spec::HealthcheckTest::Multiple(words) => words,
+        }))
+    }
+
+    fn restart(&self, value: &Value) -> Result<Restart, ScenarioError> {
+        match self.text(value)?.split(':').next() {
+            Some("no" | "none" | "false") => Ok(Restart::Never),
+            Some("on-failure") => Ok(Restart::OnFailure),
+            Some("always" | "unless-stopped" | "any") => Ok(Restart::Always),
+            _ => Err(self.invalid("write no, on-failure, always or unless-stopped")),
+        }
+    }
+
+    fn replicas(&self, value: &Value) -> Result<u32, ScenarioError> {
+        let count = self
+            .text(value)?
+            .parse()
+            .ok()
+            .filter(|count| *count <= MOST_REPLICAS);
+        count.ok_or_else(|| {
+            self.invalid(format!(
+                "write a number of replicas, at most {MOST_REPLICAS}"
+            ))
+        })
+    }
+}

@@ -1,0 +1,182 @@
+//! Interpolation and files of variables, as the Compose specification defines them.
+
+use std::collections::BTreeMap;
+
+/// Finds the value of a variable.
+pub(super) type Lookup<'a> = &'a dyn Fn(&str) -> Option<String>;
+
+/// The name at the beginning of a text, and the rest.
+fn split_name(text: &str) -> (&str, &str) {
+    let is_other = |letter: char| !letter.is_ascii_alphanumeric() && letter != '_';
+    let is_name = !text.starts_with(|letter: char| letter.is_ascii_digit());
+    text.split_at(if is_name {
+        text.find(is_other).unwrap_or(text.len())
+    } else {
+        0
+    })
+}
+
+/// The text up to the brace that closes an open one, and what follows that.
+fn split_braces(text: &str) -> Option<(&str, &str)> {
+    let mut depth = 0;
+    let end = text.find(|letter| {
+        depth += i32::from(letter == '{') - i32::from(letter == '}');
+        depth < 0
+    })?;
+    Some((&text[..end], &text[end + 1..]))
+}
+
+/// The value of what stands between `${` and `}`.
+fn substitute(expression: &str, lookup: Lookup<'_>) -> Result<String, String> {
+    let (name, rest) = split_name(expression);
+    let (rest, needs_text) = rest
+        .strip_prefix(':')
+        .map_or((rest, false), |rest| (rest, true));
+    let value = lookup(name).filter(|value| !needs_text || !value.is_empty());
+    match (rest.split_at_checked(1).filter(|_| !name.is_empty()), value) {
+        (None, value) if expression == name && !name.is_empty() => Ok(value.unwrap_or_default()),
+        (Some(("-" | "?", _)), Some(value)) => Ok(value),
+        (Some(("-", other)), None) | (Some(("+", other)), Some(_)) => interpolate(other, lookup),
+        (Some(("+", _)), None) => Ok(String::new()),
+        (Some(("?", why)), None) => {
+            Err(format!("set the variable {name}, here or in `.env`: {why}"))
+        }
+        _ => Err(format!(
+            "`${{{expression}}}` is no variable: write `${{NAME}}`, `${{NAME:-default}}`, or `$$` for a dollar"
+        )),
+    }
+}
+
+/// Replaces the variables in a text. The error says what would be right.
+pub(super) fn interpolate(mut text: &str, lookup: Lookup<'_>) -> Result<String, String> {
+    let mut result = String::new();
+    while let Some((before, rest)) = text.split_once('$') {
+        let (value, rest) = match (rest.strip_prefix('{'), split_name(rest)) {
+            (Some(inner), _) => {
+                let (expression, rest) =
+                    split_braces(inner).ok_or("close `${` with `}`, or write `$$` for a dollar")?;
+                (substitute(expression, lookup)?, rest)
+            }
+            (None, ("", _)) => ("$".to_owned(), rest.strip_prefix('$').unwrap_or(rest)),
+            (None, (name, rest)) => (lookup(name).unwrap_or_default(), rest),
+        };
+        result.extend([before, &value]);
+        text = rest;
+    }
+    Ok(result + text)
+}
+
+/// The text up to the closing quote, with its escapes replaced, and what follows that.
+fn unquote(text: &str, quote: char) -> Option<(String, &str)> {
+    let (mut value, mut letters) = (String::new(), text.chars());
+    loop {
+        match (letters.next()?, quote) {
+            (letter, _) if letter == quote => return Some((value, letters.as_str())),
+            ('\\', _) => match (letters.next()?, quote) {
+                (letter, _) if letter == quote => value.push(quote),
+                ('n', '"') => value.push('\n'),
+                ('r', '"') => value.push('\r'),
+                ('t', '"') => value.push('\t'),
+                ('\\', '"') => value.push('\\'),
+                ('$', '"') => value.push_str("$$"),
+                (letter, _) => value.extend(['\\', letter]),
+            },
+            (letter, _) => value.push(letter),
+        }
+    }
+}
+
+/// Adds the variables of a file such as `.env`. The error has an offset, and what would be right.
+pub(super) fn read_file(
+    text: &str,
+    lookup: Lookup<'_>,
+    variables: &mut BTreeMap<String, String>,
+) -> Result<(), (usize, String)> {
+    let mut rest = text.trim_start();
+    while !rest.is_empty() {
+        let offset = text.len() - rest.len();
+        let line = rest.lines().next().unwrap_or_default();
+        let end = line.find(['=', ':']);
+        let name = line[..end.unwrap_or(line.len())]
+            .trim_start_matches("export ")
+            .trim();
+        let mut next = &rest[line.len()..];
+        if !line.starts_with('#') {
+            let known = |name: &str| lookup(name).or_else(|| variables.get(name).cloned());
+            let value = match end.map(|end| (line[end + 1..].trim(), rest[end + 1..].trim_start()))
+            {
+                _ if name.is_empty() || name.contains(char::is_whitespace) => {
+                    Err("write NAME=value".to_owned())
+                }
+                None => Ok(lookup(name)),
+                Some((written, quoted))
+                    if let Some(quote @ ('"' | '\'')) = written.chars().next() =>
+                {
+                    let (value, after) = unquote(&quoted[1..], quote)
+                        .ok_or((offset, "close the quote".to_owned()))?;
+                    next = after;
+                    if quote == '"' {
+                        interpolate(&value, &known).map(Some)
+                    } else {
+                        Ok(Some(value))
+                    }
+                }
+                Some((written, _)) => interpolate(
+                    written.split(" #").next().unwrap_or_default().trim_end(),
+                    &known,
+                )
+                .map(Some),
+            };
+            variables.extend(
+                value
+                    .map_err(|help| (offset, help))?
+                    .map(|value| (name.to_owned(), value)),
+            );
+        }
+        rest = next.trim_start();
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn lookup(name: &str) -> Option<String> {
+        [("A", "1"), ("EMPTY", "")]
+            .iter()
+            .find(|known| known.0 == name)
+            .map(|known| known.1.to_owned())
+    }
+
+    #[test]
+    fn each_form_of_a_variable_is_replaced() {
+        for (text, expected) in [
+            ("$A ${A}x $B.", "1 1x ."),
+            ("$$A $ $1 5$", "$A $ $1 5$"),
+            ("${EMPTY:-d} ${EMPTY-d} ${B-d}", "d  d"),
+            ("${B:-${C:-{$A}}}", "{1}"),
+            ("${A:+y}${EMPTY:+n}${EMPTY+y}${A:?no}", "yy1"),
+        ] {
+            assert_eq!(interpolate(text, &lookup).as_deref(), Ok(expected));
+        }
+        for text in ["${B:?why}", "${A", "${}", "${A:1}", "${Aé}"] {
+            assert!(interpolate(text, &lookup).is_err(), "{text}");
+        }
+    }
+
+    #[test]
+    fn file_has_comments_quotes_and_earlier_variables() {
+        let (text, mut found) = (
+            "# c\r\nexport B = x y # c\r\nC='$B #'\nD=\"$B\\n\\$\n\" # c\nA\nE=\nF=a#b",
+            BTreeMap::new(),
+        );
+        read_file(text, &lookup, &mut found).unwrap();
+        let values = Vec::from_iter(found.values().map(String::as_str));
+        assert_eq!(values, ["1", "x y", "$B #", "x y\n$\n", "", "a#b"]);
+        assert_eq!(
+            read_file("A=1\nB='x", &lookup, &mut found).unwrap_err().0,
+            4
+        );
+    }
+}

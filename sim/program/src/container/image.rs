@@ -1,0 +1,287 @@
+//! Finds an image by its path or its name, and unpacks it into the cache.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::UNIX_EPOCH;
+use std::{env, fs, io};
+
+use netsplit_format::source::shell_word;
+use serde::Deserialize;
+use sha2::{Digest, Sha256};
+
+use super::archive::{Archive, Listed};
+use super::layers::{Unpacker, hex};
+
+/// The folder beside a scenario that has archives and layouts, and the variable that names further ones.
+const FOLDER: &str = "images";
+const VARIABLE: &str = "NETSPLIT_IMAGES";
+const ENGINES: [&str; 2] = ["docker", "podman"];
+
+/// The images that this process has found, by name and folder. A sweep reads its scenario for each seed.
+static KNOWN: Mutex<BTreeMap<(String, PathBuf), Arc<Image>>> = Mutex::new(BTreeMap::new());
+
+pub(crate) struct Image {
+    /// Its root.
+    pub(crate) folder: PathBuf,
+    /// The SHA-256 of its configuration, which has those of its layers.
+    pub(crate) digest: String,
+    pub(crate) config: Config,
+}
+
+/// How an image is to run, by the OCI's specification and Docker's additions.
+#[derive(Default, Deserialize)]
+#[serde(rename_all = "PascalCase")]
+pub(crate) struct Config {
+    pub(super) entrypoint: Option<Vec<String>>,
+    pub(super) cmd: Option<Vec<String>>,
+    pub(super) env: Option<Vec<String>>,
+    pub(super) user: Option<String>,
+    pub(super) working_dir: Option<String>,
+    pub(super) volumes: Option<BTreeMap<String, serde::de::IgnoredAny>>,
+    pub(super) stop_signal: Option<String>,
+    pub(super) healthcheck: Option<Healthcheck>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+pub(super) struct Healthcheck {
+    pub(super) test: Option<Vec<String>>,
+}
+
+#[derive(Deserialize)]
+struct ConfigFile {
+    architecture: String,
+    config: Option<Config>,
+    rootfs: Layers,
+}
+
+#[derive(Deserialize)]
+struct Layers {
+    diff_ids: Vec<String>,
+}
+
+/// Why there is no image.
+pub(crate) enum Lack {
+    Missing,
+    /// What is wrong with it.
+    Invalid(String),
+}
+
+impl Lack {
+    /// The message and the help of an error. `build` is the folder from which the image is built, if it is.
+    pub(crate) fn explain(&self, name: &str, build: Option<&str>) -> (String, String) {
+        let word = shell_word(name);
+        let command = build.map_or(format!("docker pull {word}"), |folder| {
+            format!("docker build -t {word} {folder}")
+        });
+        match self {
+            Lack::Missing => (
+                format!("the image `{name}` is missing"),
+                format!("run `{command}`; or put its archive or layout into `{FOLDER}/` beside this file, or into a folder of ${VARIABLE}"),
+            ),
+            Lack::Invalid(why) => (
+                format!("the image `{name}` cannot be used: {why}"),
+                "it must be an archive of `docker save`, an OCI layout or a folder, for Linux on x86-64".to_owned(),
+            ),
+        }
+    }
+}
+
+/// A name without what Docker adds to it.
+fn short_name(name: &str) -> &str {
+    let name = ["docker.io/", "localhost/", "library/"]
+        .iter()
+        .fold(name, |name, prefix| name.trim_start_matches(prefix));
+    name.trim_end_matches(":latest")
+}
+
+fn cache() -> io::Result<PathBuf> {
+    let named = env::var_os("XDG_CACHE_HOME")
+        .map(PathBuf::from)
+        .filter(|folder| folder.is_absolute());
+    let folder = named
+        .or_else(|| Some(env::home_dir()?.join(".cache")))
+        .unwrap_or_default()
+        .join("netsplit/images");
+    let refused = |error| {
+        io::Error::other(format!(
+            "{} cannot be made: {error}; set XDG_CACHE_HOME",
+            folder.display()
+        ))
+    };
+    fs::create_dir_all(&folder)
+        .and_then(|()| folder.canonicalize())
+        .map_err(refused)
+}
+
+impl Image {
+    /// The image at a path from this folder, or else the one of this name.
+    pub(crate) fn find(name: &str, folder: &Path) -> Result<Arc<Image>, Lack> {
+        let key = (name.to_owned(), folder.to_owned());
+        let known = &mut *KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
+        if !known.contains_key(&key) {
+            let found =
+                Image::search(name, folder).map_err(|error| Lack::Invalid(error.to_string()))?;
+            known.insert(key.clone(), Arc::new(found.ok_or(Lack::Missing)?));
+        }
+        Ok(known[&key].clone())
+    }
+
+    fn search(name: &str, folder: &Path) -> io::Result<Option<Image>> {
+        // A folder with the name of an image usually has its sources, so a path must look like one.
+        let path = folder.join(name);
+        if path.exists()
+            && (name.starts_with(['.', '/']) || path.is_file() || Archive::is_in(&path))
+        {
+            return Image::at(&path).map(Some);
+        }
+        let named = env::var_os(VARIABLE).unwrap_or_default();
+        for folder in [folder.join(FOLDER)]
+            .into_iter()
+            .chain(env::split_paths(&named))
+        {
+            let mut paths = Vec::from_iter(
+                fs::read_dir(folder)
+                    .into_iter()
+                    .flatten()
+                    .flatten()
+                    .map(|entry| entry.path()),
+            );
+            paths.sort();
+            // Other files may lie there too.
+            for archive in paths.iter().filter_map(|path| Archive::open(path).ok()) {
+                let has_name = |image: &Listed| {
+                    image
+                        .repo_tags
+                        .iter()
+                        .flatten()
+                        .any(|tag| short_name(tag) == short_name(name))
+                };
+                if let Some(listed) = archive.list().into_iter().flatten().find(has_name) {
+                    return Image::unpack(&archive, &listed).map(Some);
+                }
+            }
+        }
+        ENGINES
+            .iter()
+            .find_map(|engine| Image::of_engine(engine, name).transpose())
+            .transpose()
+    }
+
+    fn at(path: &Path) -> io::Result<Image> {
+        if path.is_dir() && !Archive::is_in(path) {
+            return Image::of_folder(path.canonicalize()?);
+        }
+        let archive = Archive::open(path)?;
+        match &archive.list()?[..] {
+            [listed] => Image::unpack(&archive, listed),
+            all => Err(io::Error::other(format!(
+                "it holds {} images; put it into `{FOLDER}/`, and name one",
+                all.len()
+            ))),
+        }
+    }
+
+    /// A folder is used where it is. Its digest is that of its names, sizes and times.
+    fn of_folder(folder: PathBuf) -> io::Result<Image> {
+        let mut digest = Sha256::new();
+        for entry in walkdir::WalkDir::new(&folder)
+            .sort_by_file_name()
+            .into_iter()
+            .flatten()
+        {
+            digest.update(entry.file_name().as_encoded_bytes());
+            if let Some(file) = entry.metadata().ok().filter(|file| file.is_file()) {
+                let changed = file
+                    .modified()?
+                    .duration_since(UNIX_EPOCH)
+                    .unwrap_or_default();
+                digest.update(format!("/{}/{}/", file.len(), changed.as_secs()));
+            }
+        }
+        Ok(Image {
+            folder,
+            digest: hex(digest),
+            config: Config::default(),
+        })
+    }
+
+    /// Asks a container engine, and saves the image unless the cache has what it had under that id. Nothing is pulled.
+    fn of_engine(engine: &str, name: &str) -> io::Result<Option<Image>> {
+        let asked = Command::new(engine)
+            .args(["image", "inspect", "--format", "{{.Id}}", "--", name])
+            .stderr(Stdio::null())
+            .output();
+        let Some(id) = asked
+            .ok()
+            .filter(|output| output.status.success())
+            .map(|output| output.stdout)
+        else {
+            return Ok(None);
+        };
+        let note = cache()?
+            .join(hex(Sha256::new_with_prefix(id)))
+            .with_extension("id");
+        if let Ok(image) = fs::read_to_string(&note).and_then(Image::cached) {
+            return Ok(Some(image));
+        }
+        let saved = tempfile::NamedTempFile::new_in(cache()?)?;
+        let output = Command::new(engine)
+            .args(["save", "--", name])
+            .stdout(saved.reopen()?)
+            .output()?;
+        if !output.status.success() {
+            return Err(io::Error::other(format!(
+                "`{engine} save` has failed: {}",
+                String::from_utf8_lossy(&output.stderr).trim()
+            )));
+        }
+        let image = Image::at(saved.path())?;
+        fs::write(note, &image.digest).and(Ok(Some(image)))
+    }
+
+    fn cached(digest: String) -> io::Result<Image> {
+        let folder = cache()?.join(&digest);
+        let file: ConfigFile = serde_json::from_slice(&fs::read(folder.join("config.json"))?)?;
+        Ok(Image {
+            folder: folder.join("root"),
+            digest,
+            config: file.config.unwrap_or_default(),
+        })
+    }
+
+    /// Unpacks beside its place in the cache, so that no other process sees half of it.
+    fn unpack(archive: &Archive, listed: &Listed) -> io::Result<Image> {
+        let bytes = archive.small_part(&listed.config)?;
+        let (digest, file) = (
+            hex(Sha256::new_with_prefix(&bytes)),
+            serde_json::from_slice::<ConfigFile>(&bytes)?,
+        );
+        if file.architecture != "amd64" {
+            return Err(io::Error::other(format!(
+                "it is for {}; pull or build it with `--platform linux/amd64`",
+                file.architecture
+            )));
+        }
+        let place = cache()?.join(&digest);
+        if !place.exists() {
+            let draft = tempfile::tempdir_in(cache()?)?;
+            fs::create_dir(draft.path().join("root"))?;
+            let mut unpacker = Unpacker::new(draft.path().join("root"))?;
+            let digests = listed
+                .layers
+                .iter()
+                .map(|layer| unpacker.apply(archive.part(layer)?));
+            if digests.collect::<io::Result<Vec<_>>>()? != file.rootfs.diff_ids {
+                return Err(io::Error::other(
+                    "its layers do not have the digests that it names, so it is damaged",
+                ));
+            }
+            fs::write(draft.path().join("config.json"), bytes)?;
+            fs::rename(draft.path(), &place).or_else(|error| place.exists().ok_or(error))?;
+        }
+        Image::cached(digest)
+    }
+}

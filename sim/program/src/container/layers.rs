@@ -1,0 +1,310 @@
+//! Unpacks layers, with their whiteouts.
+//!
+//! The folder of each entry is resolved as a guest would, and what has its name is removed first. So no link that an earlier entry has
+//! made can lead a write out of the root.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::io::{self, Read};
+use std::path::{Path, PathBuf};
+
+use netsplit_supervisor::Root;
+use sha2::{Digest, Sha256};
+use tar::{Entry, EntryType};
+
+use super::archive::decompressed;
+use super::resolve;
+
+/// The limits of all layers of an image together.
+pub(super) const MOST_BYTES: u64 = 16 << 30;
+const MOST_ENTRIES: u64 = 2_000_000;
+
+const WHITEOUT: &str = ".wh.";
+const OPAQUE: &str = ".wh..wh..opq";
+
+pub(super) fn hex(digest: Sha256) -> String {
+    digest
+        .finalize()
+        .iter()
+        .map(|byte| format!("{byte:02x}"))
+        .collect::<Vec<_>>()
+        .concat()
+}
+
+/// A stream with the digest of what has been read.
+struct Hashed<R>(R, Sha256);
+
+impl<R: Read> Read for Hashed<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let length = self.0.read(buffer)?;
+        self.1.update(&buffer[..length]);
+        Ok(length)
+    }
+}
+
+fn remove(real: &Path) -> io::Result<()> {
+    match fs::symlink_metadata(real) {
+        Ok(metadata) if metadata.is_dir() => fs::remove_dir_all(real),
+        Ok(_) => fs::remove_file(real),
+        Err(_) => Ok(()),
+    }
+}
+
+/// Gives a file these permissions. They do not depend on the user's umask.
+fn permit(real: &Path, mode: u32) -> io::Result<()> {
+    cfg_select! {
+        unix => fs::set_permissions(real, std::os::unix::fs::PermissionsExt::from_mode(mode)),
+        _ => Err(io::Error::other(format!("{}: this system has no mode {mode:o}", real.display()))),
+    }
+}
+
+pub(super) struct Unpacker {
+    root: Root,
+    bytes: u64,
+    entries: u64,
+    /// What the present layer has made, with the folders above. Its whiteouts hide only what lies below it.
+    made: BTreeSet<PathBuf>,
+}
+
+impl Unpacker {
+    pub(super) fn new(folder: PathBuf) -> io::Result<Unpacker> {
+        permit(&folder, 0o755)?;
+        let root = Root {
+            folder,
+            mounts: Vec::new(),
+        };
+        Ok(Unpacker {
+            root,
+            bytes: 0,
+            entries: 0,
+            made: BTreeSet::new(),
+        })
+    }
+
+    /// Applies a layer, and returns its digest.
+    pub(super) fn apply(&mut self, layer: impl Read) -> io::Result<String> {
+        let mut archive = tar::Archive::new(Hashed(
+            decompressed(layer)?.0.take(MOST_BYTES),
+            Sha256::new(),
+        ));
+        self.made.clear();
+        for entry in archive.entries()? {
+            let mut entry = entry?;
+            (self.bytes, self.entries) =
+                (self.bytes.saturating_add(entry.size()), self.entries + 1);
+            if self.bytes > MOST_BYTES || self.entries > MOST_ENTRIES {
+                let limits = format!("{} GiB or {MOST_ENTRIES} files", MOST_BYTES >> 30);
+                return Err(io::Error::other(format!(
+                    "its layers have more than {limits}"
+                )));
+            }
+            let path = entry.path()?.into_owned();
+            let named = |error| io::Error::other(format!("`{}`: {error}", path.display()));
+            self.unpack(&path, &mut entry).map_err(named)?;
+        }
+        let mut rest = archive.into_inner();
+        io::copy(&mut rest, &mut io::sink())?;
+        Ok(format!("sha256:{}", hex(rest.1)))
+    }
+
+    /// The path in the guest. A link at its end stays.
+    fn place(&self, path: &Path) -> io::Result<Option<PathBuf>> {
+        let place = |(folder, name)| Ok(resolve(&self.root, folder)?.join(name));
+        path.parent().zip(path.file_name()).map(place).transpose()
+    }
+
+    fn unpack(&mut self, path: &Path, entry: &mut Entry<'_, impl Read>) -> io::Result<()> {
+        let Some(path) = self.place(path)? else {
+            return Ok(());
+        };
+        let (folder, name) = (
+            path.parent().unwrap_or(&path),
+            path.file_name().unwrap_or_default(),
+        );
+        if name == OPAQUE {
+            return self.hide_below(folder);
+        }
+        if let Some(hidden) = name.to_str().and_then(|name| name.strip_prefix(WHITEOUT)) {
+            let path = folder.join(hidden);
+            let is_lower = !["", ".", ".."].contains(&hidden) && !self.made.contains(&path);
+            return if is_lower {
+                remove(&self.root.real_path(&path))
+            } else {
+                Ok(())
+            };
+        }
+        self.make_folder(folder)?;
+        let (real, kind) = (
+            self.root.real_path(&path).into_owned(),
+            entry.header().entry_type(),
+        );
+        if !kind.is_dir() || fs::symlink_metadata(&real).is_ok_and(|old| !old.is_dir()) {
+            remove(&real)?;
+        }
+        // The user who unpacks it must be able to read and to remove all of it.
+        let mode = entry.header().mode()? & 0o1777;
+        match kind {
+            EntryType::Directory => {
+                fs::create_dir_all(&real).and_then(|()| permit(&real, mode | 0o700))?
+            }
+            EntryType::Link => {
+                let target = self.place(&entry.link_name()?.unwrap_or_default())?;
+                fs::hard_link(self.root.real_path(&target.unwrap_or_default()), &real)?;
+            }
+            EntryType::Symlink => drop(entry.unpack(&real)?),
+            EntryType::Regular | EntryType::Continuous | EntryType::GNUSparse => {
+                entry.unpack(&real)?;
+                permit(&real, mode | 0o600)?;
+            }
+            // A guest has the supervisor's devices.
+            _ => {}
+        }
+        self.made.insert(path);
+        Ok(())
+    }
+
+    fn make_folder(&mut self, path: &Path) -> io::Result<()> {
+        if let (Some(parent), true) = (path.parent(), self.made.insert(path.to_owned())) {
+            self.make_folder(parent)?;
+        }
+        let real = self.root.real_path(path);
+        match real.is_dir() {
+            true => Ok(()),
+            false => fs::create_dir(&real).and_then(|()| permit(&real, 0o755)),
+        }
+    }
+
+    /// Removes all that lower layers have in a folder.
+    fn hide_below(&self, folder: &Path) -> io::Result<()> {
+        for entry in fs::read_dir(self.root.real_path(folder))
+            .into_iter()
+            .flatten()
+        {
+            let entry = entry?;
+            let path = folder.join(entry.file_name());
+            match self.made.contains(&path) {
+                true if entry.file_type()?.is_dir() => self.hide_below(&path)?,
+                true => {}
+                false => remove(&entry.path())?,
+            }
+        }
+        Ok(())
+    }
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use super::*;
+
+    /// A layer of entries such as `a/b=text`, `link->target` and `hard=>target`. No path is checked.
+    fn layer(entries: &[&str]) -> Vec<u8> {
+        let mut builder = tar::Builder::new(Vec::new());
+        for entry in entries {
+            let kinds = [
+                ("->", EntryType::Symlink),
+                ("=>", EntryType::Link),
+                ("=", EntryType::Regular),
+            ];
+            let ((path, rest), kind) = kinds
+                .iter()
+                .find_map(|(mark, kind)| Some((entry.split_once(mark)?, *kind)))
+                .unwrap();
+            let (mut header, text) = (
+                tar::Header::new_gnu(),
+                if kind.is_file() { rest } else { "" },
+            );
+            header.as_old_mut().name[..path.len()].copy_from_slice(path.as_bytes());
+            header
+                .set_link_name_literal(if kind.is_file() { "" } else { rest })
+                .unwrap();
+            header.set_entry_type(kind);
+            header.set_mode(0);
+            header.set_size(text.len() as u64);
+            header.set_cksum();
+            builder.append(&header, text.as_bytes()).unwrap();
+        }
+        builder.into_inner().unwrap()
+    }
+
+    /// The files of a folder after these layers went into its `root`, and whether all were taken.
+    fn unpacked(layers: &[&[&str]]) -> (String, bool) {
+        let outer = tempfile::tempdir().unwrap();
+        fs::write(outer.path().join("outside"), "kept").unwrap();
+        fs::create_dir(outer.path().join("root")).unwrap();
+        let mut unpacker = Unpacker::new(outer.path().join("root")).unwrap();
+        let is_taken = layers
+            .iter()
+            .all(|entries| unpacker.apply(&layer(entries)[..]).is_ok());
+        let files = walkdir::WalkDir::new(outer.path())
+            .sort_by_file_name()
+            .into_iter()
+            .flatten();
+        let shown = files.filter(|file| file.file_type().is_file()).map(|file| {
+            let name = file.path().strip_prefix(outer.path()).unwrap().display();
+            format!("{name}={}", fs::read_to_string(file.path()).unwrap())
+        });
+        (Vec::from_iter(shown).join(" "), is_taken)
+    }
+
+    #[test]
+    fn whiteouts_hide_only_lower_layers() {
+        let lower = ["a=1", "b=1", "d/old=1", "d/e/old=1"];
+        let upper = [
+            ".wh.a=",
+            "b=2",
+            ".wh.b=",
+            "d/e/new=2",
+            "d/.wh..wh..opq=",
+            "d/later=2",
+        ];
+        assert_eq!(
+            unpacked(&[&lower, &upper]),
+            (
+                "outside=kept root/b=2 root/d/e/new=2 root/d/later=2".into(),
+                true
+            )
+        );
+    }
+
+    #[test]
+    fn links_are_followed_within_the_root() {
+        let layers: [&[&str]; 2] = [&["usr/bin/a=1", "bin->/usr/bin"], &["bin/b=2", "c=>bin/a"]];
+        assert_eq!(
+            unpacked(&layers),
+            (
+                "outside=kept root/c=1 root/usr/bin/a=1 root/usr/bin/b=2".into(),
+                true
+            )
+        );
+    }
+
+    #[test]
+    fn no_entry_changes_what_is_outside() {
+        for entries in [
+            &["../outside=new"][..],
+            &["up->..", "up/outside=new"],
+            &["outside->../outside", "outside=new"],
+            &[
+                "up->..",
+                "up/.wh.outside=",
+                ".wh...=",
+                "up/.wh..wh..opq=",
+                "outside=new",
+            ],
+        ] {
+            assert_eq!(
+                unpacked(&[entries]),
+                ("outside=kept root/outside=new".into(), true),
+                "{entries:?}"
+            );
+        }
+        assert_eq!(
+            unpacked(&[&["copy=>../outside"]]),
+            ("outside=kept".into(), false)
+        );
+        assert_eq!(
+            unpacked(&[&["a->a", "a/b=1"]]),
+            ("outside=kept".into(), false)
+        );
+    }
+}

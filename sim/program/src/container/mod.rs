@@ -1,0 +1,243 @@
+//! A node whose root is an image.
+//!
+//! | module | holds |
+//! |---|---|
+//! | `service` | what a compose file or a class says of a container |
+//! | `image` | from a name to an unpacked image with its configuration |
+//! | `archive`, `layers` | the files of an image, and its layers in the cache |
+//! | `users` | the image's users and groups |
+
+mod archive;
+pub(crate) mod image;
+mod layers;
+pub(crate) mod service;
+mod users;
+
+use std::collections::BTreeMap;
+use std::ffi::OsString;
+use std::path::{Component, Path, PathBuf};
+use std::{fs, io};
+
+use netsplit_supervisor::{Directory, Program, Root, RootedCommand, StartError};
+
+use self::image::Image;
+use self::service::{Service, signal_number};
+use crate::host::programs::Command;
+use crate::identity::Identity;
+
+const USUAL_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+/// As in Linux.
+const MOST_LINKS: u32 = 40;
+
+/// The files of a container, as its node gets them.
+#[derive(Clone, Hash)]
+pub(crate) struct Files {
+    pub(crate) root: Root,
+    /// Volumes that begin empty. They are the node's own, so that it can change their modes.
+    volumes: Vec<PathBuf>,
+    /// Folders that a container engine makes if they are missing, with their modes.
+    folders: Vec<(PathBuf, u32)>,
+}
+
+/// An image with the settings of a service.
+pub(crate) struct Container {
+    pub(crate) files: Files,
+    /// How its entrypoint starts.
+    pub(crate) start: RootedCommand,
+    /// The command of its health check; empty without one.
+    pub(crate) health: Vec<String>,
+    pub(crate) stop_signal: Option<u8>,
+}
+
+/// A path of a guest without links, `.` and `..`. Links count from the root, so the result never leads out of it.
+pub(crate) fn resolve(root: &Root, path: &Path) -> io::Result<PathBuf> {
+    let names = |path: &Path| {
+        let names = path.components().rev().filter_map(|part| match part {
+            Component::Normal(_) | Component::ParentDir => Some(part.as_os_str().to_owned()),
+            _ => None,
+        });
+        Vec::<OsString>::from_iter(names)
+    };
+    let (mut resolved, mut rest, mut links) = (PathBuf::from("/"), names(path), 0);
+    while let Some(name) = rest.pop() {
+        if name == ".." {
+            resolved.pop();
+            continue;
+        }
+        resolved.push(name);
+        if let Ok(target) = fs::read_link(root.real_path(&resolved)) {
+            links += 1;
+            if links > MOST_LINKS {
+                return Err(io::Error::other(format!(
+                    "the links at {} form a loop",
+                    path.display()
+                )));
+            }
+            resolved.pop();
+            if target.has_root() {
+                resolved = "/".into();
+            }
+            rest.extend(names(&target));
+        }
+    }
+    Ok(resolved)
+}
+
+/// Whether nothing is at a path, or a folder without entries.
+fn is_empty(path: &Path) -> bool {
+    fs::read_dir(path).map_or(!path.exists(), |mut entries| entries.next().is_none())
+}
+
+impl Files {
+    /// The files of an image with the mounts of a service.
+    pub(crate) fn of(image: &Image, service: &Service) -> io::Result<Files> {
+        let (folder, mounts) = (image.folder.clone(), Vec::new());
+        let (mut root, mut volumes) = (Root { folder, mounts }, Vec::new());
+        let declared = image
+            .config
+            .volumes
+            .iter()
+            .flat_map(BTreeMap::keys)
+            .map(|target| (Path::new(target), None));
+        let mounted = service
+            .mounts
+            .iter()
+            .map(|mount| (&*mount.target, mount.source.as_ref()));
+        // An outer mount comes before those within it, and one of the service replaces that of the image.
+        for (target, source) in BTreeMap::from_iter(declared.chain(mounted)) {
+            let target = resolve(&root, target)?;
+            match source.filter(|source| !is_empty(source)) {
+                Some(source) => root.mounts.push((target, source.canonicalize()?)),
+                None if source.is_some() || is_empty(&root.real_path(&target)) => {
+                    volumes.push(target)
+                }
+                None => {}
+            }
+        }
+        let mut folders = vec![
+            ("/tmp".into(), 0o1777),
+            ("/dev/shm".into(), 0o1777),
+            ("/etc".into(), 0o755),
+        ];
+        folders.extend(
+            root.mounts
+                .iter()
+                .filter_map(|(target, _)| Some((target.parent()?.to_owned(), 0o755))),
+        );
+        volumes.retain(|volume| {
+            volume.parent().is_some()
+                && root
+                    .mounts
+                    .iter()
+                    .all(|(target, _)| !target.starts_with(volume))
+        });
+        Ok(Files {
+            root,
+            volumes,
+            folders,
+        })
+    }
+
+    /// Makes its folders on a new disk.
+    pub(crate) fn put(&self, directory: &Directory) -> io::Result<()> {
+        self.volumes
+            .iter()
+            .try_for_each(|path| directory.put_folder(path))?;
+        self.folders
+            .iter()
+            .try_for_each(|(path, mode)| directory.ensure_folder(path, *mode))
+    }
+}
+
+impl Container {
+    /// `variables` come after those of the image and of the service. The error says what is wrong.
+    pub(crate) fn new(
+        image: &Image,
+        service: &Service,
+        hostname: &str,
+        variables: &[(String, String)],
+    ) -> Result<Container, String> {
+        let (config, text) = (&image.config, |error: io::Error| error.to_string());
+        let mut files = Files::of(image, service).map_err(text)?;
+        let folder = service.working_dir.as_ref().or(config.working_dir.as_ref());
+        let working_directory =
+            resolve(&files.root, Path::new(folder.map_or("/", |folder| folder))).map_err(text)?;
+        files.folders.push((working_directory.clone(), 0o755));
+        let user = service.user.as_ref().or(config.user.as_ref());
+        let (owner, home) = users::find(&files.root, user.map_or("", |user| user))?;
+        let usual = [
+            ("PATH", USUAL_PATH),
+            ("HOSTNAME", hostname),
+            ("HOME", &home),
+        ];
+        let of_image = config
+            .env
+            .iter()
+            .flatten()
+            .filter_map(|variable| variable.split_once('='));
+        let own = service
+            .environment
+            .iter()
+            .chain(variables.iter().map(|(name, value)| (name, value)));
+        let all = usual
+            .into_iter()
+            .chain(of_image)
+            .chain(own.map(|(name, value)| (&**name, &**value)));
+        // Another entrypoint also drops the image's command.
+        let command = service
+            .command
+            .as_ref()
+            .or(config.cmd.as_ref().filter(|_| service.entrypoint.is_none()));
+        let entrypoint = service.entrypoint.as_ref().or(config.entrypoint.as_ref());
+        let check = service.health.as_ref().or(config
+            .healthcheck
+            .as_ref()
+            .and_then(|check| check.test.as_ref()));
+        let health = match check.map_or(&[][..], Vec::as_slice) {
+            [kind, words @ ..] if kind == "CMD" => words.to_vec(),
+            [kind, words @ ..] if kind == "CMD-SHELL" => {
+                vec!["/bin/sh".to_owned(), "-c".to_owned(), words.join(" ")]
+            }
+            _ => Vec::new(),
+        };
+        let of_image = config.stop_signal.as_deref().and_then(signal_number);
+        Ok(Container {
+            start: RootedCommand {
+                words: entrypoint
+                    .into_iter()
+                    .chain(command)
+                    .flatten()
+                    .cloned()
+                    .collect(),
+                variables: all
+                    .map(|(name, value)| (name.to_owned(), value.to_owned()))
+                    .collect(),
+                working_directory,
+                owner,
+                digest: image.digest.clone(),
+            },
+            files,
+            health,
+            stop_signal: service.stop_signal.or(of_image),
+        })
+    }
+
+    /// A command in it, as `docker exec` runs one.
+    pub(crate) fn command(&self, words: Vec<String>) -> Result<Command, StartError> {
+        let start = RootedCommand {
+            words,
+            ..self.start.clone()
+        };
+        let program = Program::rooted(&start)?;
+        let identity = Identity {
+            binary: start.digest,
+            runtime: program.identity().runtime.clone(),
+            processor: program.identity().processor.clone(),
+        };
+        Ok(Command {
+            words: start.words,
+            program,
+            identity,
+        })
+    }
+}

@@ -1,0 +1,71 @@
+//! The settings of a container beside those of its image.
+
+use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
+use std::path::PathBuf;
+
+use netsplit_format::words::SIGNALS;
+
+/// A service of a compose file. What it leaves out is the image's.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Service {
+    pub(crate) name: String,
+    pub(crate) image: String,
+    /// The folder from which its image is built, if it is.
+    pub(crate) build: Option<String>,
+    pub(crate) entrypoint: Option<Vec<String>>,
+    pub(crate) command: Option<Vec<String>>,
+    pub(crate) environment: BTreeMap<String, String>,
+    pub(crate) user: Option<String>,
+    pub(crate) working_dir: Option<String>,
+    pub(crate) hostname: Option<String>,
+    /// All names by which other nodes find it.
+    pub(crate) names: Vec<String>,
+    pub(crate) address: Option<Ipv4Addr>,
+    /// Further names with their addresses.
+    pub(crate) extra_hosts: Vec<(String, Ipv4Addr)>,
+    pub(crate) mounts: Vec<Mount>,
+    /// The services for which its first start waits.
+    pub(crate) depends_on: Vec<(String, Condition)>,
+    /// As an image has it: `CMD`, `CMD-SHELL` or `NONE`, and then the words.
+    pub(crate) health: Option<Vec<String>>,
+    pub(crate) restart: Restart,
+    pub(crate) stop_signal: Option<u8>,
+    pub(crate) replicas: u32,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Mount {
+    pub(crate) target: PathBuf,
+    /// A file or folder of the machine; none for a volume.
+    pub(crate) source: Option<PathBuf>,
+    /// The name of a volume, if it has one.
+    pub(crate) volume: Option<String>,
+}
+
+/// What a service waits for.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Condition {
+    Started,
+    Healthy,
+    Completed,
+}
+
+/// After which exits a container starts again.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(crate) enum Restart {
+    #[default]
+    Never,
+    OnFailure,
+    Always,
+}
+
+/// The number of a signal that is written as `SIGINT`, `INT` or `2`.
+pub(crate) fn signal_number(name: &str) -> Option<u8> {
+    let known = SIGNALS
+        .iter()
+        .find(|signal| signal.0 == name.trim_start_matches("SIG"));
+    known
+        .map(|signal| signal.1)
+        .or(name.parse().ok().filter(|number| (1..=64).contains(number)))
+}

@@ -1,0 +1,254 @@
+//! Completes a scenario that names a compose file, an image or test commands, before its keys are read.
+//!
+//! Services with one image form a class, so that `majority` and the roles of that class mean what they do elsewhere. A shrunk or generated
+//! scenario has none of what is added here: it still names the compose file, whose variables may be secrets.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use netsplit::NodeId;
+use netsplit_testbed::Source;
+use netsplit_testbed::scenario::document::Document;
+use netsplit_testbed::scenario::{ScenarioError, Vocabulary};
+use toml::{Table, Value};
+
+use super::vocabulary::class_name;
+use crate::compose::Project;
+use crate::container::Files;
+use crate::container::image::Image;
+use crate::container::service::Service;
+use crate::file::{folder_of, invalid};
+use crate::harness::commands;
+
+/// What a sweep of a compose file generates, unless its scenario says otherwise: faults that every replicated system should survive.
+const SURVIVES: [&str; 5] = ["partition", "partition_one_way", "clog", "pause", "crash"];
+
+/// The services of a compose file as nodes.
+pub(crate) struct Composed {
+    pub(crate) project: Project,
+    /// The service of each node of a class, in order. That of a replica has its own names.
+    classes: BTreeMap<String, Vec<Service>>,
+}
+
+/// The folder in which the relative paths of a scenario begin.
+pub(super) fn home(source: &Source, origin: &str) -> PathBuf {
+    let origin = Some(folder_of(source).join(origin)).filter(|folder| folder.is_dir());
+    let folder = origin.unwrap_or_else(|| folder_of(source));
+    folder.canonicalize().unwrap_or(folder)
+}
+
+fn has_tests(image: &Image, service: &Service) -> bool {
+    Files::of(image, service).is_ok_and(|files| !commands::in_root(&files.root).is_empty())
+}
+
+fn set_default(document: &mut Document, path: &[&str], value: impl Into<Value>) {
+    if document.at(path).is_none() {
+        document.set(path, Some(value.into()));
+    }
+}
+
+impl Composed {
+    /// Also returns the classes that have test commands.
+    fn new(project: Project) -> Result<(Composed, Vec<String>), ScenarioError> {
+        let (mut classes, mut testing) = (BTreeMap::<_, Vec<Service>>::new(), Vec::new());
+        let tested = project
+            .services
+            .iter()
+            .map(|service| Ok(has_tests(&*project.image(service)?, service)));
+        let tested = tested.collect::<Result<Vec<_>, ScenarioError>>()?;
+        let of_image = |service: &Service| {
+            let name = service
+                .image
+                .split('@')
+                .next()
+                .unwrap_or_default()
+                .trim_end_matches('/');
+            class_name(
+                name.rsplit('/')
+                    .next()
+                    .unwrap_or_default()
+                    .split([':', '.'])
+                    .next()
+                    .unwrap_or_default(),
+            )
+        };
+        for (service, has_tests) in project.services.iter().zip(&tested) {
+            let mut all = project.services.iter().zip(&tested);
+            let is_apart = *has_tests
+                && all.any(|(other, has_tests)| !has_tests && of_image(other) == of_image(service));
+            let class = of_image(service) + if is_apart { "_tests" } else { "" };
+            testing.extend(has_tests.then(|| class.clone()));
+            classes
+                .entry(class)
+                .or_default()
+                .extend((1..=service.replicas).map(|number| {
+                    let mut replica = service.clone();
+                    replica
+                        .names
+                        .push(format!("{}-{}-{number}", project.name, service.name));
+                    // The name of its machine is part of a guest's seed, so replicas must not share one.
+                    replica.hostname.take_if(|_| service.replicas > 1);
+                    replica
+                }));
+        }
+        Ok((Composed { project, classes }, testing))
+    }
+
+    /// The service of each node.
+    pub(crate) fn services(&self, names: &Vocabulary) -> BTreeMap<NodeId, Service> {
+        let of_class = |class: &netsplit_testbed::scenario::Class| {
+            let (letter, services) = (
+                class.letter,
+                self.classes.get(&*class.name).into_iter().flatten(),
+            );
+            services
+                .zip(1..)
+                .map(move |(service, number)| (NodeId::new(letter, number), service.clone()))
+        };
+        names.servers.iter().flat_map(of_class).collect()
+    }
+
+    fn add_to(&self, document: &mut Document, source: &Source) -> Result<(), ScenarioError> {
+        let written = document
+            .at(&["options", "nodes"])
+            .and_then(Value::as_table)
+            .cloned()
+            .unwrap_or_default();
+        for (name, class) in written
+            .iter()
+            .filter(|(name, _)| !self.classes.contains_key(*name))
+        {
+            if ["command", "image", "tests"]
+                .iter()
+                .all(|key| class.get(key).is_none())
+            {
+                let known = crate::text::joined(self.classes.keys(), ", ");
+                return Err(invalid(
+                    source,
+                    &["nodes", name],
+                    format!("the classes of the compose file are named after its images: {known}"),
+                ));
+            }
+            set_default(document, &["nodes", name], 1);
+        }
+        for (name, services) in &self.classes {
+            document.set(&["nodes", name], Some((services.len() as i64).into()));
+            set_default(document, &["options", "nodes", name], Table::new());
+        }
+        set_default(document, &["seeds"], "0..1");
+        set_default(document, &["duration"], "10s");
+        set_default(document, &["options", "survives"], SURVIVES.to_vec());
+        set_default(document, &["options", "times_from"], "setup");
+        Ok(())
+    }
+}
+
+/// The scenario with all its keys, and its compose file; none if it needs nothing.
+pub(super) fn complete(
+    source: &Source,
+) -> Result<Option<(Source, Option<Composed>)>, ScenarioError> {
+    let Ok(mut document) = Document::read(source) else {
+        return Ok(None);
+    };
+    let (original, text) = (document.clone(), |document: &Document, path: &[&str]| {
+        Some(document.at(path)?.as_str()?.to_owned())
+    });
+    let folder = home(
+        source,
+        &text(&document, &["options", "origin", "folder"]).unwrap_or_default(),
+    );
+    let (mut composed, mut testing) = (None, Vec::new());
+    if let Some(path) = text(&document, &["options", "compose"]).filter(|path| !path.is_empty()) {
+        let project = Project::read(&shown_path(&folder.join(path)), |why| {
+            invalid(source, &["compose"], why)
+        })?;
+        let found = Composed::new(project)?;
+        found.0.add_to(&mut document, source)?;
+        (composed, testing) = (Some(found.0), found.1);
+    }
+    let classes = Vec::from_iter(
+        document
+            .at(&["options", "nodes"])
+            .and_then(Value::as_table)
+            .into_iter()
+            .flat_map(Table::keys)
+            .cloned(),
+    );
+    for name in &classes {
+        let [tests, image] = ["tests", "image"].map(|key| {
+            text(&document, &["options", "nodes", name, key]).filter(|text| !text.is_empty())
+        });
+        let image = image.and_then(|name| Image::find(&name, &folder).ok());
+        if tests.is_some() || image.is_some_and(|image| has_tests(&image, &Service::default())) {
+            testing.push(name.clone());
+        }
+    }
+    // A harness whose servers have the tests may also have a small helper without any.
+    let size = |name: &String| {
+        document
+            .at(&["nodes", name])
+            .and_then(Value::as_integer)
+            .unwrap_or(1)
+    };
+    let largest = classes
+        .iter()
+        .filter(|name| !testing.contains(name))
+        .map(size)
+        .max();
+    for name in Vec::from_iter(testing.iter().filter(|name| Some(size(name)) <= largest)) {
+        set_default(
+            &mut document,
+            &["options", "nodes", name, "is_driver"],
+            true,
+        );
+    }
+    let rewritten = || {
+        Source::new(
+            source.path.clone(),
+            Document::rewrite(source, |old| old.clone_from(&document)),
+        )
+    };
+    Ok((document != original || composed.is_some()).then(|| (rewritten(), composed)))
+}
+
+/// A path as the user would type it.
+fn shown_path(path: &Path) -> PathBuf {
+    let here = std::env::current_dir().unwrap_or_default();
+    path.strip_prefix(here).unwrap_or(path).to_owned()
+}
+
+/// The scenario with the nodes of each service in place of its name, where faults and steps have that.
+pub(super) fn with_node_names(source: &Source, services: &BTreeMap<NodeId, Service>) -> Source {
+    fn replace(value: &mut Value, services: &BTreeMap<NodeId, Service>) {
+        match value {
+            Value::String(text) => {
+                let nodes = |word: &str| {
+                    let ids = services
+                        .iter()
+                        .filter(|(_, service)| service.name == word)
+                        .map(|(id, _)| id);
+                    Some(crate::text::joined(ids, " "))
+                        .filter(|ids| !ids.is_empty())
+                        .unwrap_or_else(|| word.to_owned())
+                };
+                *text = crate::text::joined(text.split(' ').map(nodes), " ");
+            }
+            Value::Array(items) => items.iter_mut().for_each(|item| replace(item, services)),
+            Value::Table(table) => {
+                let targets = table
+                    .iter_mut()
+                    .filter(|(key, _)| !["after", "id", "do"].contains(&key.as_str()));
+                targets.for_each(|(_, inner)| replace(inner, services));
+            }
+            _ => {}
+        }
+    }
+    let text = Document::rewrite(source, |document| {
+        document
+            .0
+            .get_mut("fault")
+            .into_iter()
+            .for_each(|faults| replace(faults, services))
+    });
+    Source::new(source.path.clone(), text)
+}

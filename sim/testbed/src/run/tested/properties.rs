@@ -1,0 +1,178 @@
+//! What guests assert of themselves, and what their test commands return.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+/// The kinds of Antithesis' assertions, and a test command.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum PropertyKind {
+    /// It is never false, and some run evaluates it.
+    Always,
+    /// It is never false.
+    AlwaysOrUnreachable,
+    /// No run reaches it.
+    Unreachable,
+    /// It is true in some run.
+    Sometimes,
+    /// Some run reaches it.
+    Reachable,
+    /// The command exits with 0.
+    Command,
+}
+
+impl PropertyKind {
+    /// As a report names it.
+    pub fn name(self) -> &'static str {
+        match self {
+            PropertyKind::Always => "always",
+            PropertyKind::AlwaysOrUnreachable => "always or unreachable",
+            PropertyKind::Unreachable => "unreachable",
+            PropertyKind::Sometimes => "sometimes",
+            PropertyKind::Reachable => "reachable",
+            PropertyKind::Command => "command",
+        }
+    }
+
+    /// Whether one false evaluation fails a run.
+    pub fn is_safety(self) -> bool {
+        !matches!(self, PropertyKind::Sometimes | PropertyKind::Reachable)
+    }
+}
+
+/// One property. An SDK reports only the first evaluation of each outcome in a process, so runs are counted, and not evaluations.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Property {
+    /// What it demands.
+    pub kind: PropertyKind,
+    /// The runs in which it was true.
+    pub held: u64,
+    /// The runs in which it was false.
+    pub failed: u64,
+}
+
+impl Property {
+    /// Why these runs have not tested it, if they have not.
+    fn lacks(&self) -> Option<&'static str> {
+        match (self.kind, self.held, self.failed) {
+            (PropertyKind::Always, 0, 0) => Some("was never evaluated"),
+            (PropertyKind::Sometimes, 0, _) => Some("was never true"),
+            (PropertyKind::Reachable, 0, _) => Some("was never reached"),
+            _ => None,
+        }
+    }
+}
+
+/// The properties of one run or of several, by their messages.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct Properties(BTreeMap<String, Property>);
+
+impl Properties {
+    /// Whether there is none.
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Whether a property has held that could have failed a run, or none has been reached that must not be.
+    pub fn has_evidence(&self) -> bool {
+        let is_tested =
+            |property: &Property| property.held > 0 || property.kind == PropertyKind::Unreachable;
+        self.0
+            .values()
+            .any(|property| property.kind.is_safety() && is_tested(property))
+    }
+
+    /// Notes an outcome within one run; with none, only that the property exists.
+    pub fn note(&mut self, message: &str, kind: PropertyKind, holds: Option<bool>) {
+        let new = Property {
+            kind,
+            held: 0,
+            failed: 0,
+        };
+        let property = self.0.entry(message.to_owned()).or_insert(new);
+        property.held |= u64::from(holds == Some(true));
+        property.failed |= u64::from(holds == Some(false));
+    }
+
+    /// Adds those of other runs.
+    pub fn add(&mut self, other: &Properties) {
+        for (message, more) in &other.0 {
+            let sum = self.0.entry(message.clone()).and_modify(|sum| {
+                sum.held = sum.held.saturating_add(more.held);
+                sum.failed = sum.failed.saturating_add(more.failed);
+            });
+            sum.or_insert_with(|| more.clone());
+        }
+    }
+
+    /// The messages of those that need to be true only in some run.
+    pub fn occasional(&self) -> impl Iterator<Item = &String> {
+        let all = self
+            .0
+            .iter()
+            .filter(|(_, property)| !property.kind.is_safety());
+        all.map(|(message, _)| message)
+    }
+
+    /// A sentence for each that needs some run, and has had none.
+    pub fn unmet(&self) -> impl Iterator<Item = String> {
+        self.0.iter().filter_map(|(message, property)| {
+            Some(format!(
+                "the assertion `{message}` ({}) {}",
+                property.kind.name(),
+                property.lacks()?
+            ))
+        })
+    }
+
+    /// A table of them all, with its heading; no line if there is none.
+    pub fn table(&self) -> Vec<String> {
+        let row = |result: &str,
+                   kind: &str,
+                   [held, failed]: [&dyn std::fmt::Display; 2],
+                   message: &str| {
+            format!("  {result:<8}  {kind:<21}  {held:>7}  {failed:>8}  {message}")
+        };
+        let rows = self.0.iter().map(|(message, property)| {
+            let result = match property.lacks() {
+                _ if property.failed > 0 && property.kind.is_safety() => "FAIL",
+                Some(_) => "UNMET",
+                None if property.kind == PropertyKind::Command && property.held == 0 => "not run",
+                None => "pass",
+            };
+            row(
+                result,
+                property.kind.name(),
+                [&property.held, &property.failed],
+                message,
+            )
+        });
+        let heading = (!self.is_empty())
+            .then(|| row("result", "kind", [&"true in", &"false in"], "property"));
+        heading.into_iter().chain(rows).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sometimes_is_met_by_any_run_and_each_run_counts_once() {
+        let run = |holds| {
+            let mut run = Properties::default();
+            (0..3).for_each(|_| run.note("retries", PropertyKind::Sometimes, Some(holds)));
+            run
+        };
+        let mut sum = run(false);
+        assert_eq!(
+            Vec::from_iter(sum.unmet()),
+            ["the assertion `retries` (sometimes) was never true"]
+        );
+        sum.add(&run(true));
+        assert_eq!(sum.unmet().count(), 0);
+        assert_eq!((sum.0["retries"].held, sum.0["retries"].failed), (1, 1));
+        assert!(!sum.has_evidence());
+    }
+}
