@@ -15,6 +15,7 @@ use netsplit_testbed::world::runtime::Backend;
 use crate::date::Date;
 use crate::maelstrom::checks::OPERATIONS_SUCCEED;
 use crate::maelstrom::invariants::{ANSWERS_INIT, KEEPS_RUNNING, NO_ENDLESS_LOOP};
+use crate::system::mode::COMMANDS_SUCCEED;
 use crate::text::joined;
 
 /// The latency that takes the place of none. Steps take no time, so without it no two requests would overlap, and a node that
@@ -84,7 +85,10 @@ impl Reports {
         let [is_end, is_stall] = [&ENDS[..], &STALLS].map(|it| it.contains(&violation.broken));
         let mut lacks = BTreeSet::new();
         for (report, has_ended) in self.last.values() {
-            if *has_ended && (is_end || is_stall) || !report.has_served && is_stall {
+            if violation.broken == COMMANDS_SUCCEED
+                || *has_ended && (is_end || is_stall)
+                || !report.has_served && is_stall
+            {
                 lacks.extend(&report.unsupported_calls);
                 // Every runtime misses some of these files, so one counts only if the log complains of it.
                 let is_named = |path: &&String| violation.evidence.contains(path.as_str());

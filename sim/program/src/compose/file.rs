@@ -120,7 +120,12 @@ impl File {
             ScenarioError::new(&source, at, format!("invalid YAML: {error}"))
         };
         let mut top: Value = serde_norway::from_str(&source.text).map_err(invalid)?;
-        top.apply_merge().map_err(invalid)?;
+        // What is merged may have a `<<` of its own.
+        let mut before = Value::Null;
+        while top != before {
+            before.clone_from(&top);
+            top.apply_merge().map_err(invalid)?;
+        }
         let file = File {
             source,
             folder,

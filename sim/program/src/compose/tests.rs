@@ -17,7 +17,7 @@ fn read(text: &str) -> Result<Project, ScenarioError> {
 
 #[test]
 fn service_has_its_anchors_bases_variables_and_files() {
-    let text = "x-common: &common\n  image: db:${TAG}\n  restart: unless-stopped\n  ports: [80, {target: 81}]\nservices:\n  \
+    let text = "x-base: &base\n  image: db:${TAG}\nx-common: &common\n  <<: *base\n  restart: unless-stopped\n  ports: [80, {target: 81}]\nservices:\n  \
         a:\n    <<: *common\n    command: serve '#1' #2 $$HOME\n    environment: {A: 1.50, SHARED: }\n    env_file: own.env\n  \
         b:\n    extends: a\n    environment: [B=own]\n    deploy: {replicas: 2}\n    links: ['a:first']\n    \
         depends_on: {a: {condition: service_healthy}}\n  c: {image: tool, profiles: [debug]}";

@@ -83,10 +83,9 @@ impl Unpacker {
 
     /// Applies a layer, and returns its digest.
     pub(super) fn apply(&mut self, layer: impl Read) -> io::Result<String> {
-        let mut archive = tar::Archive::new(Hashed(
-            decompressed(layer)?.0.take(MOST_BYTES),
-            Sha256::new(),
-        ));
+        let stream = Hashed(decompressed(layer)?.0.take(MOST_BYTES), Sha256::new());
+        // Some tools leave out the zeros behind the last file. A layer that lacks more has another digest.
+        let mut archive = tar::Archive::new(stream.chain(&[0; 3 * 512][..]));
         self.made.clear();
         for entry in archive.entries()? {
             let mut entry = entry?;
@@ -102,7 +101,7 @@ impl Unpacker {
             let named = |error| io::Error::other(format!("`{}`: {error}", path.display()));
             self.unpack(&path, &mut entry).map_err(named)?;
         }
-        let mut rest = archive.into_inner();
+        let (mut rest, _) = archive.into_inner().into_inner();
         io::copy(&mut rest, &mut io::sink())?;
         Ok(format!("sha256:{}", hex(rest.1)))
     }

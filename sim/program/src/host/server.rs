@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use netsplit::{
     Config, Damage, DiskError, Incarnation, Input, InvariantViolation, MachineEvent, NodeId, Now,
-    Outbox, Process, Span,
+    Outbox, Process, Span, Time,
 };
 use netsplit_supervisor::{CommandId, Ending};
 use netsplit_testbed::random::{Key, Purpose, Stream};
@@ -26,7 +26,7 @@ use crate::system::description::Description;
 use crate::system::installation::Installation;
 use crate::system::mode::{EXITS, IS_READY, KEEPS_RUNNING, STARTS, System, Timer};
 use crate::system::options::FileSystem;
-use crate::system::shared::{Run, Shared};
+use crate::system::shared::{Run, Shared, world_time};
 use crate::text::{joined, printable};
 
 /// A line of a log is cut here, so that output without line ends fills no memory.
@@ -35,6 +35,14 @@ const LONGEST_LINE: usize = 1 << 16;
 const WAITING_INTERVAL: Span = Span::millis(100);
 /// A server that has exited so often with a damaged disk stays down, as after systemd's `StartLimitBurst`.
 const MOST_DAMAGED_STARTS: u32 = 5;
+
+/// A container that has run for so long starts again at once.
+const STEADY_AFTER: Span = Span::secs(10);
+
+/// The time from the last of so many exits in a row to the next start. It doubles as under Docker, but only to 6.4s, which a recovery outlasts.
+fn backoff(exits: u32) -> Span {
+    Span::millis(50 << exits.min(7))
+}
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 enum Phase {
@@ -350,7 +358,10 @@ impl Server {
             _ if self.has_disk_error => self.links.stop("exited after an error of its disk", out),
             _ if self.is_ended_by_operator(ending) => self.links.stop("ended after a signal", out),
             _ if restart == Restart::Always || restart == Restart::OnFailure && !is_clean => {
-                self.links.stop("exited", out)
+                let (count, last) = run.exits.entry(me).or_default();
+                let is_in_a_row = world_time().since(*last) < backoff(*count) + STEADY_AFTER;
+                (*count, *last) = (if is_in_a_row { *count + 1 } else { 1 }, world_time());
+                self.links.stop("exited", out);
             }
             _ if is_clean && is_job => {
                 self.phase = Phase::Left;
@@ -422,7 +433,14 @@ impl Process for Server {
             Err(error) => run.give_up(format!("the files of {me} cannot be written: {error}")),
         }
         // A process that stops in this step would stay down, and a fault at time 0 keeps the program from starting at all.
-        out.arm(Timer::Wake(Owner::Main), Span::micros(1));
+        let due = run
+            .exits
+            .get(&me)
+            .map_or(Time::ZERO, |(count, last)| *last + backoff(*count));
+        out.arm(
+            Timer::Wake(Owner::Main),
+            due.since(world_time()).max(Span::micros(1)),
+        );
         if server.polls(run) {
             out.arm(Timer::Poll, POLL_INTERVAL);
         }

@@ -123,6 +123,9 @@ pub(super) fn locate(error: ScenarioError, resolved: &Source, written: &Source) 
     let path = Vec::from_iter(path.iter().flatten().map(String::as_str));
     match path.first().and_then(|_| place(written, &path)) {
         Some(at) => error.moved(written, Some(at)),
+        None if place(written, &[KEY]).is_none() => {
+            error.moved(written, place(written, &["options", "compose"]))
+        }
         None if path.is_empty() => error.moved(written, None),
         None => (error.moved(written, place(written, &[KEY])))
             .within(format_args!("`{}` of the extended file", path.join("."))),

@@ -17,7 +17,7 @@ use crate::compose::Project;
 use crate::container::Files;
 use crate::container::image::Image;
 use crate::container::service::Service;
-use crate::file::{folder_of, invalid};
+use crate::file::{folder_of, invalid, place};
 use crate::harness::commands;
 
 /// What a sweep of a compose file generates, unless its scenario says otherwise: faults that every replicated system should survive.
@@ -114,6 +114,17 @@ impl Composed {
             .and_then(Value::as_table)
             .cloned()
             .unwrap_or_default();
+        if document
+            .at(&["nodes"])
+            .is_some_and(|counts| !counts.is_table())
+        {
+            let error = ScenarioError::new(
+                source,
+                place(source, &["nodes"]),
+                "the compose file has the number of servers",
+            );
+            return Err(error.help("leave `nodes` out"));
+        }
         for (name, class) in written
             .iter()
             .filter(|(name, _)| !self.classes.contains_key(*name))
@@ -134,6 +145,13 @@ impl Composed {
         for (name, services) in &self.classes {
             document.set(&["nodes", name], Some((services.len() as i64).into()));
             set_default(document, &["options", "nodes", name], Table::new());
+        }
+        let counts = document
+            .at(&["nodes"])
+            .and_then(Value::as_table)
+            .filter(|counts| counts.len() == 1);
+        if let Some(count) = counts.and_then(|counts| counts.values().next().cloned()) {
+            document.set(&["nodes"], Some(count));
         }
         set_default(document, &["seeds"], "0..1");
         set_default(document, &["duration"], "10s");

@@ -349,8 +349,10 @@ fn complete(scenario: &Scenario<System>, run: &mut Run, shared: &shared::Run) {
         .map(|(node, stops)| (*node, vec![(STOPS, *stops), starts(node)]));
     run.gauges = gauges.collect();
     run.cost = supervised::cost(run, scenario.servers.len());
-    let (servers, clients): (Vec<_>, Vec<_>) =
+    let (mut servers, clients): (Vec<_>, Vec<_>) =
         shared.complaints.iter().partition(|it| !it.0.is_client());
+    // One that exits again and again keeps the others from getting ready.
+    servers.sort_by_key(|(id, _)| std::cmp::Reverse(shared.exits.get(id).map(|exits| exits.0)));
     let complaints = servers
         .iter()
         .take(1)

@@ -82,6 +82,8 @@ pub(crate) struct Run {
     pub(crate) unready: BTreeSet<NodeId>,
     /// The containers that have done their work and exited, and never start again.
     pub(crate) completed: BTreeSet<NodeId>,
+    /// How often each container with a restart policy has exited in a row, and when last.
+    pub(crate) exits: BTreeMap<NodeId, (u32, Time)>,
     pub(crate) assertions: Assertions,
     pub(crate) composer: Option<Composer>,
     /// For the key and the subject of a fault that only a server can carry out: why it has failed, or `None` once it has not.
@@ -179,6 +181,7 @@ impl Run {
             ready: BTreeSet::new(),
             unready: system.servers.keys().copied().collect(),
             completed: BTreeSet::new(),
+            exits: BTreeMap::new(),
             assertions: Assertions::default(),
             composer: system.has_composer().then(|| {
                 Composer::new(
@@ -273,11 +276,12 @@ impl Run {
                 .iter()
                 .any(|(file, _)| file.template != OWN_TEMPLATE)
         };
+        let has_sdk = self.assertions.has_lines && !self.system.services.is_empty();
         let situation = Situation {
             now: world_time(),
             has_started: self.is_set_up() && self.starting.is_empty(),
             awaits_signal: !self.assertions.is_set_up
-                && self.system.servers.values().any(is_harness),
+                && (has_sdk || self.system.servers.values().any(is_harness)),
             unready: &self.unready,
         };
         let was_open = self.has_reached(Stage::Driving);

@@ -10,8 +10,8 @@ use crate::scenario::{NODE, Scenario};
 
 const SERVER: &str = env!("CARGO_BIN_EXE_rust-server");
 
-/// A working directory, in which `./node` and `./server` are the programs of this package.
-pub(crate) struct Folder(pub(crate) TempDir);
+/// A working directory, in which `./node` and `./server` are the programs of this package, and further variables of its commands.
+pub(crate) struct Folder(pub(crate) TempDir, pub(crate) Vec<(&'static str, String)>);
 
 impl Folder {
     pub(crate) fn new() -> Self {
@@ -20,7 +20,7 @@ impl Folder {
         for (program, name) in [(NODE, "node"), (SERVER, "server")] {
             std::os::unix::fs::symlink(program, folder.path().join(name)).expect("a link");
         }
-        Self(folder)
+        Self(folder, Vec::new())
     }
 
     /// A folder with the file `node.toml`.
@@ -34,6 +34,18 @@ impl Folder {
         folder
     }
 
+    /// Writes a file that may be executed, with the folders above it.
+    pub(crate) fn put(&self, name: &str, text: &str) -> &Self {
+        let path = self.0.path().join(name);
+        fs::create_dir_all(path.parent().expect("it is in a folder"))
+            .expect("the folders are made");
+        fs::write(&path, text).expect("the file is written");
+        #[cfg(unix)]
+        fs::set_permissions(path, std::os::unix::fs::PermissionsExt::from_mode(0o755))
+            .expect("it is ours");
+        self
+    }
+
     #[track_caller]
     pub(crate) fn read(&self, file: &str) -> String {
         fs::read_to_string(self.0.path().join(file))
@@ -45,7 +57,9 @@ impl Folder {
         let mut command = Command::new(env::current_exe().expect("this program has a path"));
         command
             .args(line.split_whitespace())
-            .env(AS_COMMAND_LINE, "1");
+            .env(AS_COMMAND_LINE, "1")
+            .env("XDG_CACHE_HOME", self.0.path().join("cache"))
+            .envs(self.1.iter().cloned());
         let output = command.current_dir(&self.0).output().expect("it starts");
         let printed = [output.stdout, output.stderr].concat();
         (

@@ -5,6 +5,8 @@ mod explanations;
 mod extends;
 mod faults;
 mod folder;
+mod harness;
+mod images;
 mod misbehaviour;
 mod operators;
 mod scenario;
@@ -58,6 +60,8 @@ fn main() -> ExitCode {
         commands::all,
         explanations::all,
         extends::all,
+        harness::all,
+        images::all,
         stopped::all,
         supervision::all,
         sweeps::all,

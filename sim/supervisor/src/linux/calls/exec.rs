@@ -256,6 +256,7 @@ impl Machine {
             .iter_mut()
             .for_each(|pending| pending.thread = None);
         process.attachments.clear();
+        process.ids.keeps_privileges = false;
         process.timers.retain(|id, _| *id == ALARM);
         for (_, descriptor) in process
             .descriptors

@@ -17,6 +17,10 @@ use crate::linux::tracee::bytes_of;
 
 pub(super) const USAGE_SIZE: usize = size_of::<libc::rusage>();
 
+/// `CAP_LAST_CAP` and `_LINUX_CAPABILITY_VERSION_3` of Linux 6.1.
+const LAST_CAPABILITY: u64 = 40;
+const CAPABILITY_VERSION: u32 = 0x2008_0522;
+
 impl Machine {
     pub(super) fn tell_entropy(&mut self, address: u64, size: u64) -> Answer {
         let bytes = self.entropy.bytes(size.min(LONGEST_TRANSFER) as usize);
@@ -51,6 +55,21 @@ impl Machine {
 
     pub(super) fn control_process(&mut self, option: i32, argument: u64) -> Answer {
         match option {
+            // The entrypoints of images give their capabilities up, with `setpriv` for example.
+            libc::PR_SET_KEEPCAPS if self.is_rooted => {
+                let process = self.process_mut();
+                process.ids.keeps_privileges = argument != 0 && process.ids.is_root();
+                DONE
+            }
+            libc::PR_CAPBSET_READ if self.is_rooted && argument <= LAST_CAPABILITY => value(1),
+            libc::PR_CAPBSET_DROP
+            | libc::PR_CAP_AMBIENT
+            | libc::PR_GET_SECUREBITS
+            | libc::PR_GET_NO_NEW_PRIVS
+                if self.is_rooted =>
+            {
+                DONE
+            }
             libc::PR_GET_NAME => self.tell(argument, &[u64::from_le_bytes(*b"guest\0\0\0"), 0]),
             libc::PR_SET_PDEATHSIG if argument <= 64 => {
                 self.process_mut().orphan_signal = argument as i32;
@@ -70,16 +89,49 @@ impl Machine {
         }
     }
 
+    /// Root in an image has all capabilities, and any other guest none.
+    pub(super) fn tell_capabilities(&self, header: u64, sets: u64) -> Answer {
+        if !self.is_rooted {
+            return self.tell_optional(sets, &[0; 12]);
+        }
+        let version = self.tracee().read_u32(header)?;
+        if version == 0 {
+            self.tracee()
+                .write(header, &CAPABILITY_VERSION.to_le_bytes())?;
+        }
+        let all = if self.process().ids.is_root() {
+            u64::MAX >> (63 - LAST_CAPABILITY)
+        } else {
+            0
+        };
+        let halves = [all as u32, (all >> 32) as u32].map(|half| [half, half, 0]);
+        let bytes = Vec::from_iter(
+            halves
+                .as_flattened()
+                .iter()
+                .flat_map(|set| set.to_le_bytes()),
+        );
+        self.tell_optional(
+            sets,
+            &bytes[..if version == CAPABILITY_VERSION {
+                24
+            } else {
+                12
+            }],
+        )
+    }
+
     pub(super) fn keep_capabilities(&self, sets: u64) -> Answer {
         match self.tracee().read_words::<1>(sets)? {
             [0] => DONE,
+            _ if self.is_rooted && self.process().ids.is_root() => DONE,
             _ => fail(Errno::EPERM),
         }
     }
 
     /// Writes the real, the effective and the saved id of the user (0) or of the group (1).
     pub(super) fn tell_ids(&self, request: &Request, kind: usize) -> Answer {
-        let mut places = request.arguments.iter().zip(self.process().ids.0[kind]);
+        let mut places = request.arguments.iter().zip(self.process().ids.all[kind]);
         (places.try_for_each(|(place, id)| self.tracee().write(*place, &id.to_le_bytes())))
             .and(DONE)
     }

@@ -309,12 +309,12 @@ table! { |m, call|
         SYS_setrlimit(RLIMIT resource, Ptr new) => m.exchange_limit(resource as u32, new, 0);
         /// Only `PR_SET_PDEATHSIG` has an effect. `PR_SET_NAME` is ignored, and other usual options succeed.
         SYS_prctl(Int option, Ptr argument) [is(0, PR_SET_NAME) => Ignore] => m.control_process(option as i32, argument);
-        SYS_capget(Ptr, Ptr to) => m.tell_optional(to, &[0; 12]);
-        /// A guest has no capabilities, and gets none.
+        SYS_capget(Ptr header, Ptr to) => m.tell_capabilities(header, to);
+        /// Only root in an image has capabilities, and they permit nothing but other ids.
         SYS_capset(Ptr, Ptr sets) => m.keep_capabilities(sets);
-        SYS_getuid() => value(m.process().ids.0[0][0]);
+        SYS_getuid() => value(m.process().ids.all[0][0]);
         SYS_geteuid() => value(m.owner()[0]);
-        SYS_getgid() => value(m.process().ids.0[1][0]);
+        SYS_getgid() => value(m.process().ids.all[1][0]);
         SYS_getegid() => value(m.owner()[1]);
         SYS_getresuid(Ptr, Ptr, Ptr) => m.tell_ids(call, 0);
         SYS_getresgid(Ptr, Ptr, Ptr) => m.tell_ids(call, 1);
