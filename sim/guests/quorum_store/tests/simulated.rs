@@ -102,3 +102,16 @@ fn fault_hits_a_role_from_the_log_while_ready_clients_work() {
         assert_eq!(refusals, 1);
     });
 }
+
+#[test]
+#[should_panic(expected = "the assertion `has a quorum` (always) is false")]
+fn false_assertion_of_a_binary_fails_the_test() {
+    let line = r#"{"antithesis_assert": {"assert_type": "always", "message": "has a quorum", "condition": false}}"#;
+    let script = format!("echo '{line}' > $ANTITHESIS_SDK_LOCAL_OUTPUT; sleep 9");
+    let binary = |_| {
+        let mut command = Command::new("sh");
+        command.args(["-c", &script]);
+        command
+    };
+    Sim::new().binaries(1, binary).test(async |_| {});
+}

@@ -263,7 +263,7 @@ impl Server {
             let (reports, name) = (guest.take_reports(), format!("n{}", self.number));
             for reported in session
                 .assertions
-                .take((NodeId::server(self.number), &name), reports)
+                .take((node_id(self.number), &name), reports)
             {
                 if let Reported::Failure(evidence) = reported {
                     session.fail(ASSERTION, evidence);
@@ -428,6 +428,7 @@ impl Drop for Server {
             );
             *session.stops.entry(self.number).or_default() += guest.stops();
             session.is_repeatable &= guest.is_repeatable();
+            session.assertions.end_life(node_id(self.number));
         }
     }
 }
