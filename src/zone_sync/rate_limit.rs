@@ -226,8 +226,9 @@ impl Limiter {
         let growth = usage.total.checked_sub(total(previous));
         let growth = growth.unwrap_or(usage.total);
         // This node has followed the counter until its record expired: what is not recent was counted then, and has leaked.
+        // The record was written up to one lag before it arrived.
         let since = *self.since.get_or_insert(now.mono);
-        let has_expired = previous.is_none() && now.mono.since(since) >= options.ttl;
+        let has_expired = previous.is_none() && now.mono.since(since) + self.lag >= options.ttl;
         let growth = if has_expired && usage.recent > 0 {
             growth.min(usage.recent)
         } else {

@@ -269,3 +269,20 @@ fn first_counter_of_a_node_is_added_to_local_admissions() {
     let admitted = admissions(2, &options, lag, &bursts);
     assert_eq!(admitted.len(), 22);
 }
+
+/// The first record that a node has received expires as the next arrives, less than a `ttl` after the node's first request.
+#[test]
+fn counter_that_expires_soon_after_the_first_use_is_still_followed() {
+    let lag = Span::millis(251);
+    let options = limit(1, 0, lag);
+    let burst = |node| Burst {
+        pause: Span::millis(250),
+        node,
+        requests: 1,
+        delays: [0, 100, 0, 0],
+        expires_first: false,
+    };
+    let bursts: Vec<Burst> = (0..19).map(burst).collect();
+    let admitted = admissions(2, &options, lag, &bursts);
+    assert_eq!(excess(2, &options, lag, &admitted), None, "{admitted:?}");
+}
