@@ -16,17 +16,21 @@ const fn as_any_mode(mode: &dyn AnyMode) -> &dyn AnyMode {
 
 static SCENARIOS: Dir<'static> = include_dir!("$NETSPLIT_SCENARIOS");
 
-/// The folder of the scenarios that need real servers.
-const SYSTEMS: &str = "scenarios/systems/";
+/// The folders of the scenarios that need real servers.
+const SYSTEMS: [&str; 2] = ["scenarios/systems/", "scenarios/incidents/system/"];
+
+fn needs_real_servers(path: &str) -> bool {
+    SYSTEMS.iter().any(|folder| path.starts_with(folder))
+}
 
 /// Every scenario of the [`SHIPPED`] modes, by path.
 pub fn all() -> Vec<Source> {
-    embedded(|path| !path.starts_with(SYSTEMS))
+    embedded(|path| !needs_real_servers(path))
 }
 
 /// The scenarios of the mode `system`, by path.
 pub fn systems() -> Vec<Source> {
-    embedded(|path| path.starts_with(SYSTEMS))
+    embedded(needs_real_servers)
 }
 
 fn embedded(is_wanted: fn(&str) -> bool) -> Vec<Source> {
