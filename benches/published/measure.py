@@ -1,0 +1,138 @@
+"""Sweeps a system until its published bug shows, runs the control, and shrinks the failure. Prints a row of a table for each bug."""
+
+import argparse
+import json
+import re
+import resource
+import signal
+import subprocess
+import sys
+from collections import Counter
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import NoReturn
+
+import tomllib
+
+HERE = Path(__file__).parent
+# The exit codes of netsplit.
+VERDICTS = {0: "passes", 1: "fails", 2: "unknown"}
+
+
+@dataclass
+class Bug:
+    """A table of `bugs.toml`."""
+
+    name: str
+    address: str
+    version: str
+    system: str
+    symptom: str
+    control: list[str]
+
+    @property
+    def file(self) -> Path:
+        return HERE / "systems" / f"{self.system}.toml"
+
+
+@dataclass
+class Search:
+    """What a sweep has cost and found."""
+
+    seconds: float = 0
+    scenarios: int = 0
+    seed: int | None = None
+    others: Counter[str] = field(default_factory=Counter)
+
+
+def fail(message: str) -> NoReturn:
+    print(f"error: {message}", file=sys.stderr)
+    sys.exit(3)
+
+
+def processor_seconds() -> float:
+    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return usage.ru_utime + usage.ru_stime
+
+
+def search(netsplit: Path, bug: Bug, minutes: float, log: Path) -> Search:
+    """Sweeps on one thread, and interrupts the sweep at the first failure with the symptom."""
+    found, before = Search(), processor_seconds()
+    command: list[str | Path] = [netsplit, "sweep", bug.file, "--jobs=1", f"--minutes={minutes}", "--json=-"]
+    with log.open("w") as errors, subprocess.Popen(command, stdout=subprocess.PIPE, stderr=errors, text=True) as sweep:
+        for line in sweep.stdout or ():
+            if found.seed is not None:
+                continue
+            result = json.loads(line)
+            found.scenarios += 1
+            violated = result.get("violated", [])
+            if any(re.search(bug.symptom, f"{name}: {text}", re.DOTALL) for name, text in violated):
+                found.seed = result["seed"]
+                sweep.send_signal(signal.SIGINT)
+            elif result["verdict"] != "holds":
+                found.others[violated[0][0] if violated else result["verdict"]] += 1
+    if sweep.returncode not in VERDICTS or not found.scenarios:
+        fail(f"the sweep of {bug.file} has run no scenario, or has ended with an error:\n{log.read_text()}")
+    found.seconds = processor_seconds() - before
+    return found
+
+
+def control(netsplit: Path, bug: Bug, failing: Path) -> str:
+    if not bug.control:
+        return "none"
+    log = failing.with_name("control.log")
+    command: list[str | Path] = [netsplit, "replay", failing, *(f"--option={option}" for option in bug.control)]
+    with log.open("w") as output:
+        code = subprocess.run(command, stdout=output, stderr=subprocess.STDOUT, check=False).returncode
+    return VERDICTS.get(code) or fail(log.read_text())
+
+
+def shrunk(netsplit: Path, failing: Path, seconds: int) -> str:
+    small = failing.with_name("shrunk.toml")
+    command: list[str | Path] = [netsplit, "shrink", failing, "--jobs=1", f"--seconds={seconds}"]
+    with failing.with_name("shrink.log").open("w") as errors:
+        text = subprocess.run(command, stdout=subprocess.PIPE, stderr=errors, text=True, check=False).stdout
+    if not text:
+        return "not shrunk"
+    small.write_text(text)
+    before, after = (len(tomllib.loads(file.read_text()).get("fault", [])) for file in (failing, small))
+    return f"{after} of {before}"
+
+
+def measure(bug: Bug, arguments: argparse.Namespace) -> list[str]:
+    netsplit, folder = arguments.netsplit, arguments.out / bug.name
+    folder.mkdir(parents=True, exist_ok=True)
+    found = search(netsplit, bug, arguments.minutes, folder / "sweep.log")
+    cells = [f"[{bug.name}]({bug.address})", bug.version]
+    others = ", ".join(f"{count} `{name}`" for name, count in found.others.most_common())
+    if found.seed is None:
+        return [*cells, f"not in {found.seconds:.0f} s", str(found.scenarios), "", "", others]
+    failing = folder / "failing.toml"
+    failing.write_bytes(subprocess.check_output([netsplit, "sweep", bug.file, f"--print-scenario={found.seed}"]))
+    small = shrunk(netsplit, failing, arguments.shrink_seconds)
+    return [*cells, f"{found.seconds:.0f} s", str(found.scenarios), small, control(netsplit, bug, failing), others]
+
+
+def main() -> None:
+    bugs = {name: Bug(name, **keys) for name, keys in tomllib.loads((HERE / "bugs.toml").read_text()).items()}
+    parser = argparse.ArgumentParser(prog="benches/published/run", description=__doc__)
+    parser.add_argument("netsplit", type=lambda path: Path(path).resolve(), help="the program, as a release build")
+    parser.add_argument("bug", nargs="*", help=f"default: all, which are {', '.join(bugs)}")
+    parser.add_argument("--minutes", type=float, default=15, help="longest sweep for a bug; default: 15")
+    parser.add_argument("--shrink-seconds", type=int, default=120, help="longest search for a smaller scenario; default: 120")
+    parser.add_argument("--out", type=Path, default="target/published", help="folder for scenarios and logs; default: %(default)s")
+    parser.add_argument("--dry-run", action="store_true", help=argparse.SUPPRESS)
+    arguments = parser.parse_args()
+    if not arguments.netsplit.is_file():
+        fail(f"{arguments.netsplit} is no file: `cargo build --release` makes target/release/netsplit")
+    if unknown := [name for name in arguments.bug if name not in bugs]:
+        fail(f"there is no bug {unknown[0]}: use one of {', '.join(bugs)}")
+    if arguments.dry_run:
+        return
+    print("| bug | version | processor | scenarios | faults when shrunk | control | other results |\n|---|---|---:|---:|---|---|---|")
+    for name in arguments.bug or bugs:
+        print(f"| {' | '.join(measure(bugs[name], arguments))} |", flush=True)
+
+
+if __name__ == "__main__":
+    main()
