@@ -354,10 +354,16 @@ impl<'a> Trial<'a> {
         file: &Path,
         command: &str,
     ) -> String {
-        let (run, page) = timeline::of(scenario, seed, PROGRAM);
-        let replay = verdict::command(PROGRAM, scenario.source(), seed, Backend::Default);
-        let of_part = verdict::page_command(PROGRAM, scenario.source(), seed);
-        let page = page.replace(&of_part, command).replace(&replay, command);
+        let tools = self.is_of_code.then(|| self.tool_command());
+        let (run, page) = timeline::of(scenario, seed, tools.as_deref().unwrap_or(PROGRAM));
+        // A test without the tools has only its own command.
+        let source = scenario.source();
+        let of_program = [
+            verdict::command(PROGRAM, source, seed, Backend::Default),
+            verdict::page_command(PROGRAM, source, seed),
+            verdict::open_command(PROGRAM, source, seed),
+        ];
+        let page = (of_program.iter()).fold(page, |page, it| page.replace(it, command));
         let trace = traced(scenario, seed);
         let mut text = String::new();
         let skipped = run.faults.len().saturating_sub(LISTED_FAULTS);
