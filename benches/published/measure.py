@@ -29,6 +29,7 @@ class Bug:
     system: str
     symptom: str
     control: list[str]
+    made_for: str = "none"
 
     @property
     def file(self) -> Path:
@@ -96,7 +97,7 @@ def shrunk(netsplit: Path, failing: Path, seconds: int) -> str:
         return "not shrunk"
     small.write_text(text)
     before, after = (len(tomllib.loads(file.read_text()).get("fault", [])) for file in (failing, small))
-    return f"{after} of {before}"
+    return f"{len(text.splitlines())} lines, {after} of {before} faults"
 
 
 def measure(bug: Bug, arguments: argparse.Namespace) -> list[str]:
@@ -106,11 +107,11 @@ def measure(bug: Bug, arguments: argparse.Namespace) -> list[str]:
     cells = [f"[{bug.name}]({bug.address})", bug.version]
     others = ", ".join(f"{count} `{name}`" for name, count in found.others.most_common())
     if found.seed is None:
-        return [*cells, f"not in {found.seconds:.0f} s", str(found.scenarios), "", "", others]
+        return [*cells, f"not in {found.seconds:.0f} s", str(found.scenarios), "", "", bug.made_for, others]
     failing = folder / "failing.toml"
     failing.write_bytes(subprocess.check_output([netsplit, "sweep", bug.file, f"--print-scenario={found.seed}"]))
     small = shrunk(netsplit, failing, arguments.shrink_seconds)
-    return [*cells, f"{found.seconds:.0f} s", str(found.scenarios), small, control(netsplit, bug, failing), others]
+    return [*cells, f"{found.seconds:.0f} s", str(found.scenarios), small, control(netsplit, bug, failing), bug.made_for, others]
 
 
 def main() -> None:
@@ -129,7 +130,7 @@ def main() -> None:
         fail(f"there is no bug {unknown[0]}: use one of {', '.join(bugs)}")
     if arguments.dry_run:
         return
-    print("| bug | version | processor | scenarios | faults when shrunk | control | other results |\n|---|---|---:|---:|---|---|---|")
+    print("| bug | version | processor | scenarios | shrunk file | control | made for it | other results |\n|---|---|---:|---:|---|---|---|---|")
     for name in arguments.bug or bugs:
         print(f"| {' | '.join(measure(bugs[name], arguments))} |", flush=True)
 

@@ -42,6 +42,8 @@ pub struct ModeFacts {
     pub(crate) failover: Option<Span>,
     /// The only server whose power generated faults cut, if there is such a limit.
     pub(crate) only_without_power: Option<NodeId>,
+    /// The only server whose data generated faults damage, in a swept file.
+    pub(crate) loses_data: Option<NodeId>,
 }
 
 /// Limits of faults in this scenario.

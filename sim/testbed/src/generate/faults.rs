@@ -51,7 +51,7 @@ pub(super) fn of_scenario(
     };
     let from = shape.motifs_from.filter(|_| shape.quiet_end.is_none());
     let (of_motifs, motifs) = from
-        .map(|from| Stage::new(mode, setup, &mut dense).draw(from))
+        .map(|from| Stage::new(mode, setup, shape.may_silence, &mut dense).draw(from))
         .unwrap_or_default();
     let mut text = match (themed, shape.quiet_end) {
         _ if !motifs.is_empty() => of_motifs,

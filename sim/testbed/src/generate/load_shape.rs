@@ -10,6 +10,9 @@ pub(crate) const MANY_KEYS: u32 = 64;
 /// So many writers that a server which is cut off takes several writes before all of them wait.
 const MANY_WRITERS: u32 = 8;
 
+/// So many writers that several operations on one key overlap.
+const CROWD: u32 = 12;
+
 /// A busy time and a quiet one together take so many beats.
 const BEATS_OF_A_CYCLE: u64 = 5;
 
@@ -37,6 +40,8 @@ pub(super) enum LoadShape {
     HotKey,
     /// Busy times take turns with quiet ones, in which no later operation repairs or hides what a single one meets.
     Quiet,
+    /// Many writers on the keys of a swept file, which ask in bursts. Races within one server need no fault, but operations that overlap.
+    Crowd,
 }
 
 impl LoadShape {
@@ -63,6 +68,7 @@ impl LoadShape {
             LoadShape::ReadersOfManyKeys => "readers of many keys",
             LoadShape::HotKey => "hot key",
             LoadShape::Quiet => "quiet moments",
+            LoadShape::Crowd => "crowd",
         }
     }
 
@@ -96,6 +102,10 @@ impl LoadShape {
             LoadShape::ReadersOfManyKeys => {
                 LoadShape::ManyKeys.apply(LoadShape::Readers.apply(load, servers), servers)
             }
+            LoadShape::Crowd => Load {
+                clients: load.clients.max(load.readers + CROWD),
+                ..load
+            },
             LoadShape::HotKey => Load {
                 keys: 1,
                 faster: 2,

@@ -40,6 +40,7 @@ mod refused;
 mod scale;
 mod survives;
 mod swept_file;
+mod swept_load;
 mod theme;
 
 use netsplit::Span;

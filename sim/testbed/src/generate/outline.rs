@@ -43,6 +43,8 @@ pub(super) struct Shape {
     /// The time of its first motif, if it has motifs.
     pub(super) motifs_from: Option<Span>,
     pub(super) load: LoadShape,
+    /// Whether a motif may silence the clients.
+    pub(super) may_silence: bool,
 }
 
 impl Shape {

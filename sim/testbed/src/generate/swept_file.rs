@@ -3,17 +3,17 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use netsplit::{GeneratorConfig, NodeId, OpKind, Span, SpanRange};
+use netsplit::{GeneratorConfig, NodeId, Span, SpanRange};
 use netsplit_format::document::Document;
 use toml::{Table, Value};
 
-use super::load_shape::{Load, LoadShape};
+use super::load_shape::LoadShape;
 use super::outline::Shape;
 use super::scale::Scale;
 use super::theme::Themed;
 use super::{
     Overrides, Pace, ScenarioGenerator, fault_kinds, faults, is_fault_free, parts, path_of,
-    survives,
+    survives, swept_load,
 };
 use crate::faults::kinds;
 use crate::random::rng::Rng;
@@ -22,6 +22,11 @@ use crate::scenario::{ModeInfo, ScenarioError, Setup, Source};
 /// Percentage of the scenarios that have motifs, and of the others that have dense faults. The rest have a few random ones.
 const MOTIFS: usize = 75;
 const DENSE: usize = 33;
+
+/// Percentage of the scenarios of a cluster in which no server restarts. A server that fails at most restarts would end each run before
+/// another bug can show. And a start can cost more processor time than the rest of a run.
+const WITHOUT_RESTARTS: usize = 20;
+const RESTARTS: [&str; 5] = ["crash", "crash_at", "power_loss", "rolling", "stop"];
 
 /// So many consecutive seeds have so many starts among them.
 const SEEDS_OF_STARTS: u64 = 256;
@@ -204,16 +209,31 @@ impl SweptFile {
             path if *path == path_of(&mode, seed) => format!("Generated from seed {seed}."),
             path => format!("Generated from {path} with seed {seed}."),
         };
+        let (calm, duration) = pace.times(setup.length);
+        // The file may have phases of its own, or bounds that depend on its load.
+        let keeps_load = depends_on_delays(&document)
+            || document.at(&["load"]).is_some()
+            || setup.workload.clients == 0;
+        let shape_load = |document: &mut Document, until: Span, rng| match keeps_load {
+            true => LoadShape::Usual,
+            false => {
+                let shape = swept_load::choose(&setup, pace, rng);
+                swept_load::apply(shape, document, &setup, calm.min(until)..until);
+                shape
+            }
+        };
         if is_fault_free(seed) {
+            story += &parts::line(shape_load(&mut document, setup.length, None), &[]);
             return Ok((document, story));
         }
-        let (calm, duration) = pace.times(setup.length);
         let duration =
             duration.max(calm + setup.expect.unavailable_with_majority.unwrap_or_default() * 2);
         document.set(&["duration"], Some(duration.to_string().into()));
         let mut choices = Rng::of_motifs(seed);
+        let load = shape_load(&mut document, duration, Some(&mut choices));
         let mut shape = Shape {
-            load: shape_load(&mut document, &setup, pace, &mut choices),
+            load,
+            may_silence: !keeps_load && ![LoadShape::Quiet, LoadShape::Crowd].contains(&load),
             ..Shape::default()
         };
         match (choices.often(MOTIFS), choices.often(DENSE)) {
@@ -225,6 +245,12 @@ impl SweptFile {
         (setup.length, setup.workload.clients) = (duration - calm, 1);
         let victim = choose_victim(&mode, &setup, &mut rng);
         mode.facts.only_without_power = self.one_loses_power.then_some(victim);
+        mode.facts.loses_data = Some(victim);
+        let has_links =
+            (fault_kinds::possible(&mode, &setup).iter()).any(|kind| kind.key == "partition");
+        if has_links && choices.often(WITHOUT_RESTARTS) {
+            mode.facts.excluded_faults.extend(RESTARTS);
+        }
         let (drawn, motifs) = draw_faults(&mode, &setup, shape, seed)?;
         for list in ["step", "load", "fault"] {
             let mut tables = tables(&drawn, list);
@@ -320,47 +346,6 @@ fn choose_victim(mode: &ModeInfo, setup: &Setup, rng: &mut Rng) -> NodeId {
     })
 }
 
-/// Gives the workload a shape, unless the file has phases of its own, or bounds that depend on its load.
-fn shape_load(document: &mut Document, setup: &Setup, pace: &Pace, rng: &mut Rng) -> LoadShape {
-    let workload = &setup.workload;
-    let is_fixed = DEPEND_ON_DELAYS
-        .iter()
-        .any(|path| document.at(path).is_some());
-    if is_fixed || document.at(&["load"]).is_some() || workload.clients == 0 {
-        return LoadShape::Usual;
-    }
-    let has_reads = workload
-        .kinds
-        .iter()
-        .zip(&workload.mix)
-        .any(|(kind, weight)| *kind == OpKind::Read && *weight > 0);
-    let shape = LoadShape::choose(rng, has_reads, pace.takes_more_keys);
-    let usual = Load {
-        clients: workload.clients,
-        readers: workload.readers,
-        keys: workload.keys,
-        faster: 1,
-    };
-    let load = shape.apply(usual, setup.servers.len() as u32);
-    if load != usual {
-        let rate = (Span::secs(60) * u64::from(usual.clients * load.faster)).as_nanos()
-            / workload.interval.as_nanos().max(1);
-        let rate = if rate >= 600 {
-            format!("{}/s", rate / 60)
-        } else {
-            format!("{}/min", rate.max(1))
-        };
-        document.set(&["workload", "rate"], Some(rate.into()));
-        document.set(&["workload", "clients"], Some(load.clients.into()));
-        document.set(
-            &["workload", "readers"],
-            (load.readers > 0).then(|| load.readers.into()),
-        );
-        document.set(&["workload", "keys"], Some(load.keys.into()));
-    }
-    shape
-}
-
 /// What a system needs for the faults with this name under `survives`.
 fn lacks(name: &str) -> &'static str {
     kinds()
@@ -405,6 +390,10 @@ fn draw_faults(
     ))
 }
 
+fn depends_on_delays(document: &Document) -> bool {
+    (DEPEND_ON_DELAYS.iter()).any(|path| document.at(path).is_some())
+}
+
 /// Varies the latency and the time of a sync, unless the file sets them or depends on them.
 fn vary_delays(
     document: &mut Document,
@@ -416,11 +405,7 @@ fn vary_delays(
         .expect
         .unavailable_with_majority
         .is_some_and(|it| it < LONG_OUTAGE);
-    if is_tight
-        || DEPEND_ON_DELAYS
-            .iter()
-            .any(|path| document.at(path).is_some())
-    {
+    if is_tight || depends_on_delays(document) {
         return;
     }
     let mut fill = |path: [&str; 2], value: &str| {
@@ -524,11 +509,55 @@ mod tests {
     fn scenarios_have_every_shape_and_motif_that_fits() {
         let all = scenarios(&survivable(&mode()), 200);
         let parts = BTreeSet::from_iter(all.iter().flat_map(|it| parts::parts_of(&it.source.text)));
-        let motifs = "aimed strikes, blackout, dense faults, handover, lasting one-way partition, late links and a pause, random faults, \
-            second power loss, two faults on one target";
+        let motifs = "aimed strikes, blackout, damaged server takes over, dense faults, handover, lasting one-way partition, late links and a pause, random faults, \
+            restart in a silence, second power loss, two faults on one target";
         let expected = motifs.split(", ").map(|it| format!("motif {it}"));
-        let shapes = ["hot key", "quiet moments", "usual"].map(|it| format!("shape {it}"));
+        let shapes = ["crowd", "hot key", "quiet moments", "usual"].map(|it| format!("shape {it}"));
         assert_eq!(parts, BTreeSet::from_iter(expected.chain(shapes)));
+    }
+
+    fn scenarios_with(part: &str) -> Vec<Setup> {
+        let mut all = scenarios(&survivable(&mode()), 200);
+        all.retain(|setup| setup.source.text.contains(part));
+        assert!(!all.is_empty(), "{part}");
+        all
+    }
+
+    #[test]
+    fn scenario_without_faults_has_a_crowd_that_asks_in_bursts() {
+        let setup = &scenarios(&["partition"], 16)[15];
+        assert!(setup.faults.is_empty());
+        assert_eq!((setup.workload.clients, setup.workload.keys), (12, 1));
+        let text = &setup.source.text;
+        assert_eq!(text.matches("rate = \"80/s\"").count(), 4, "{text}");
+    }
+
+    #[test]
+    fn restart_in_a_silence_begins_while_clients_are_silent() {
+        for setup in scenarios_with("motif restart in a silence") {
+            let document = Document::read(&setup.source).unwrap();
+            let silence = &tables(&document, "load")[0];
+            assert_eq!(silence["rate"].as_str(), Some("0/s"));
+            let from = time_of(silence).unwrap().min;
+            let during = from..=from + silence["for"].as_str().unwrap().parse::<Span>().unwrap();
+            let mut faults = setup.faults.iter().zip(&setup.fault_keys);
+            let restarts = faults
+                .any(|(fault, key)| RESTARTS.contains(&&**key) && during.contains(&fault.at.min));
+            assert!(restarts, "{}", setup.source.text);
+        }
+    }
+
+    #[test]
+    fn some_scenarios_of_a_cluster_restart_no_server() {
+        let restarts = |setup: &&Setup| {
+            setup
+                .fault_keys
+                .iter()
+                .any(|key| RESTARTS.contains(&&**key))
+        };
+        let all = scenarios(&["partition", "power_loss"], 200);
+        let count = all.iter().filter(restarts).count();
+        assert!((100..150).contains(&count), "{count}");
     }
 
     #[test]

@@ -252,6 +252,7 @@ fn facts_of<M: Mode>() -> ModeFacts {
         chief: None,
         failover: None,
         only_without_power: None,
+        loses_data: None,
         hosts_programs: M::EXTRAS.hosts_programs,
     }
 }

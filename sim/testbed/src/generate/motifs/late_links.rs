@@ -1,5 +1,10 @@
 //! Delays on single links that overlap, and a pause. A server wakes when the others have gone on without it, and then gets requests
 //! and answers from before, which can pass for new ones.
+//!
+//! One peer first hears nothing from the sleeper, for less than a failover. So it repeats its requests, and keeps its term. Its repeated
+//! requests and its late answers are held back. They arrive when the sleeper is awake again, ahead of the news from the other peers.
+
+use netsplit::NodeId;
 
 use super::{Motif, Stage};
 
@@ -14,35 +19,20 @@ pub(super) const MOTIF: Motif = Motif {
 fn play(stage: &mut Stage) {
     let clog = |from: &str, to: &str| format!("clog = {{ from = \"{from}\", to = \"{to}\" }}");
     for at in stage.rounds(5) {
-        let [sleeper, first, _] = &stage.three()[..] else {
+        let [named, peer, _] = &stage.three()[..] else {
             return;
         };
-        let (lead, sleep) = (stage.beats(20, 60), stage.beats(150, 250));
-        let [behind, late] = [stage.beats(0, 20), stage.beats(5, 30)];
-        // The chief has no name before the run. So half of the rounds hold all of its links at once.
-        match stage.mode.chief().filter(|_| stage.rng.often(50)) {
-            Some(chief) => {
-                stage.write(at, lead + sleep + late, &clog("others", chief));
-                stage.add(("pause", chief), at + behind, lead + sleep - behind, "");
-            }
-            None => {
-                stage.write(at, lead, &clog(sleeper, first));
-                stage.write(
-                    at + behind,
-                    lead + sleep + late - behind,
-                    &clog(first, sleeper),
-                );
-                for other in stage
-                    .setup
-                    .servers
-                    .iter()
-                    .map(ToString::to_string)
-                    .filter(|it| it != sleeper && it != first)
-                {
-                    stage.write(at + lead, sleep + late * 3, &clog(&other, sleeper));
-                }
-                stage.add(("pause", sleeper), at + lead, sleep, "");
-            }
+        // All faults of a round begin before a failover can end, so the role names one server in all of them.
+        let sleeper = stage.mode.chief().unwrap_or(named);
+        let (lead, sleep) = (stage.beats(30, 80), stage.beats(200, 300));
+        let [behind, late] = [stage.beats(5, 20), stage.beats(5, 20)];
+        stage.write(at, lead, &clog(sleeper, peer));
+        let held = lead + sleep + late - behind;
+        stage.write(at + behind, held, &clog(peer, sleeper));
+        let others = stage.setup.servers.iter().map(NodeId::to_string);
+        for other in others.filter(|server| server != sleeper && server != peer) {
+            stage.write(at + lead, sleep + late * 2, &clog(&other, sleeper));
         }
+        stage.add(("pause", sleeper), at + lead, sleep, "");
     }
 }

@@ -7,6 +7,7 @@
 
 mod aimed;
 mod blackout;
+mod damaged_heir;
 mod handover;
 mod late_links;
 mod lost_backlog;
@@ -14,6 +15,7 @@ mod one_way;
 mod operation;
 mod second_loss;
 mod short_reigns;
+mod silent_restart;
 mod split_election;
 mod two_faults;
 
@@ -25,10 +27,12 @@ use netsplit_format::source::quoted;
 
 use super::fault_kinds;
 use crate::faults::world_event::WorldEvent;
+use crate::faults::{FaultKind, Sampler, Timing};
+use crate::name::Name;
 use crate::random::rng::Rng;
 use crate::scenario::{ModeInfo, Setup};
 
-const ALL: [Motif; 11] = [
+const ALL: [Motif; 13] = [
     short_reigns::MOTIF,
     split_election::MOTIF,
     blackout::MOTIF,
@@ -40,6 +44,8 @@ const ALL: [Motif; 11] = [
     aimed::MOTIF,
     operation::MOTIF,
     lost_backlog::MOTIF,
+    silent_restart::MOTIF,
+    damaged_heir::MOTIF,
 ];
 
 /// Faults that keep a server from the others.
@@ -53,6 +59,9 @@ const AWAY: &[&str] = &[
     "crash",
     "power_loss",
 ];
+
+/// Faults after which a server starts anew.
+const RESTARTS: &[&str] = &["crash", "stop", "power_loss"];
 
 /// A motif gets at least so many beats.
 const LEAST_BEATS: u64 = 6;
@@ -78,13 +87,22 @@ pub(super) struct Stage<'a> {
     possible: Vec<&'static str>,
     /// The only server that may lose power, if there is such a limit.
     victim: Option<NodeId>,
+    /// Whether nothing else decides on the load, so that a motif can silence the clients.
+    may_silence: bool,
+    /// The commands of the steps so far.
+    given: Vec<&'a Name>,
     /// The time of the present motif.
     window: Range<Span>,
     text: String,
 }
 
 impl<'a> Stage<'a> {
-    pub(super) fn new(mode: &'a ModeInfo, setup: &'a Setup, rng: &'a mut Rng) -> Stage<'a> {
+    pub(super) fn new(
+        mode: &'a ModeInfo,
+        setup: &'a Setup,
+        may_silence: bool,
+        rng: &'a mut Rng,
+    ) -> Stage<'a> {
         Stage {
             mode,
             setup,
@@ -96,6 +114,8 @@ impl<'a> Stage<'a> {
                 .map(|it| it.key)
                 .collect(),
             victim: mode.only_without_power,
+            may_silence,
+            given: Vec::new(),
             window: Span::ZERO..setup.length,
             text: String::new(),
         }
@@ -245,6 +265,36 @@ impl<'a> Stage<'a> {
     fn add(&mut self, (kind, target): (&str, &str), at: Span, lasts: Span, when: &str) {
         let effect = self.effect(kind, target);
         self.write(at, lasts, &format!("{when}{effect}"));
+    }
+
+    /// Adds a short fault whose kind draws its own value.
+    fn sample(&mut self, kind: &FaultKind, at: Span) {
+        let lasts = self.beats(5, 50);
+        let mut sampler = Sampler {
+            rng: self.rng,
+            system: fault_kinds::system(self.mode, self.setup),
+            after: None,
+            companion: None,
+        };
+        let effect = format!("{} = {}", kind.key, (kind.generate)(&mut sampler));
+        if let Some((key, value)) = sampler.companion {
+            self.write(at, lasts, &format!("{key} = {value}"));
+        }
+        match kind.timing {
+            Timing::Instant => self.strike(at, &effect),
+            _ => self.write(at, lasts, &effect),
+        }
+    }
+
+    /// Adds a phase in which clients ask for nothing.
+    fn silence(&mut self, at: Span, lasts: Span) {
+        if at < self.setup.length {
+            let lasts = lasts.min(self.setup.length - at);
+            let _ = write!(
+                self.text,
+                "\n[[load]]\nat = \"{at}\"\nfor = \"{lasts}\"\nrate = \"0/s\"\n"
+            );
+        }
     }
 
     /// The line that lets a fault wait for a response, if servers send any.

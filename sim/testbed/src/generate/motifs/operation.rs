@@ -3,23 +3,25 @@
 
 use std::fmt::Write as _;
 
+use netsplit::Span;
 use netsplit_format::source::quoted;
 
 use super::{AWAY, Motif, Stage};
-use crate::faults::{Facility, FaultKind, Sampler, Timing, kinds};
-use crate::generate::fault_kinds;
+use crate::faults::{Facility, FaultKind, kinds};
 use crate::name::Name;
 
 pub(super) const MOTIF: Motif = Motif {
     name: "operation under a fault",
-    weight: |stage| 5 * usize::from(!commands(stage).is_empty() || !operations(stage).is_empty()),
+    weight: |stage| 5 * usize::from(is_possible(stage)),
     play,
 };
 
+/// The commands that are left. One may remove a member, so each is given once.
 fn commands<'a>(stage: &Stage<'a>) -> Vec<&'a Name> {
-    let all = stage.mode.actions.iter().map(|it| &it.name);
-    all.filter(|it| stage.mode.hosts_programs && !stage.setup.fault_keys.contains(it))
-        .collect()
+    let all = stage.mode.actions.iter().map(|action| &action.name);
+    let is_left =
+        |name: &&Name| !stage.setup.fault_keys.contains(name) && !stage.given.contains(name);
+    Vec::from_iter(all.filter(|name| stage.mode.hosts_programs && is_left(name)))
 }
 
 fn operations(stage: &Stage) -> Vec<&'static FaultKind> {
@@ -28,26 +30,32 @@ fn operations(stage: &Stage) -> Vec<&'static FaultKind> {
         .collect()
 }
 
+/// Whether an operator has something left to do.
+pub(super) fn is_possible(stage: &Stage) -> bool {
+    !commands(stage).is_empty() || !operations(stage).is_empty()
+}
+
+/// Adds one operation, if there is any.
+pub(super) fn perform(stage: &mut Stage, at: Span) {
+    let (commands, operations) = (commands(stage), operations(stage));
+    if at >= stage.setup.length {
+        return;
+    }
+    if !commands.is_empty() && (operations.is_empty() || stage.rng.often(50)) {
+        let command = stage.rng.one(&commands);
+        let step = quoted(&format!("{command} {}", stage.target()));
+        let _ = write!(stage.text, "\n[[step]]\nat = \"{at}\"\ndo = {step}\n");
+        stage.given.push(command);
+    } else if !operations.is_empty() {
+        let kind = stage.rng.one(&operations);
+        stage.sample(kind, at);
+    }
+}
+
 fn play(stage: &mut Stage) {
-    // A command may remove a member, so each is given once.
-    let (mut commands, operations) = (
-        stage.rng.some(commands(stage), usize::MAX),
-        operations(stage),
-    );
     for from in stage.rounds(5) {
-        let (at, target) = (from + stage.beats(50, 100), stage.target());
-        if at >= stage.setup.length {
-            return;
-        }
-        match commands.pop_if(|_| operations.is_empty() || stage.rng.often(50)) {
-            Some(command) => drop(write!(
-                stage.text,
-                "\n[[step]]\nat = \"{at}\"\ndo = {}\n",
-                quoted(&format!("{command} {target}"))
-            )),
-            None if operations.is_empty() => {}
-            None => operate(stage, at, &operations),
-        }
+        let at = from + stage.beats(50, 100);
+        perform(stage, at);
         if stage.has_any(AWAY) {
             let (kind, target, before, lasts) = (
                 stage.kind(AWAY),
@@ -57,23 +65,5 @@ fn play(stage: &mut Stage) {
             );
             stage.add((kind, &target), from + before, lasts, "");
         }
-    }
-}
-
-fn operate(stage: &mut Stage, at: netsplit::Span, operations: &[&'static FaultKind]) {
-    let (kind, lasts) = (stage.rng.one(operations), stage.beats(5, 50));
-    let mut sampler = Sampler {
-        rng: stage.rng,
-        system: fault_kinds::system(stage.mode, stage.setup),
-        after: None,
-        companion: None,
-    };
-    let effect = format!("{} = {}", kind.key, (kind.generate)(&mut sampler));
-    if let Some((key, value)) = sampler.companion {
-        stage.write(at, lasts, &format!("{key} = {value}"));
-    }
-    match kind.timing {
-        Timing::Instant => stage.strike(at, &effect),
-        _ => stage.write(at, lasts, &effect),
     }
 }

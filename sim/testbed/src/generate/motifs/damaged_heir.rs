@@ -1,0 +1,47 @@
+//! The disk of one server is damaged, and then the others are taken away in turn. So the damaged server takes over, and serves from
+//! what it has. While it only follows, no client sees what it has lost.
+
+use netsplit::NodeId;
+
+use super::{Motif, Stage};
+use crate::faults::{FaultKind, kinds};
+
+pub(super) const MOTIF: Motif = Motif {
+    name: "damaged server takes over",
+    weight: |stage| {
+        let has_others = stage.setup.servers.len() > 2 && stage.has_any(BRIEFLY_AWAY);
+        6 * usize::from(has_others && stage.mode.loses_data.is_some() && !damage(stage).is_empty())
+    },
+    play,
+};
+
+/// Faults that cause a failover, and leave the disk as it is.
+const BRIEFLY_AWAY: &[&str] = &["partition", "pause", "stop", "crash"];
+
+fn damage(stage: &Stage) -> Vec<&'static FaultKind> {
+    let is_damage = |key| ["corrupt_file", "corrupt_disk", "wipe"].contains(&key);
+    Vec::from_iter(kinds().filter(|kind| is_damage(kind.key) && stage.has(kind.key)))
+}
+
+fn play(stage: &mut Stage) {
+    let (damage, mut others) = (damage(stage), stage.setup.servers.clone());
+    others.retain(|server| Some(*server) != stage.mode.loses_data);
+    for mut at in stage.rounds(8) {
+        // One strike often hits a file that does not matter.
+        for _ in 0..stage.rng.between(1, 4) {
+            let kind = stage.rng.one(&damage);
+            stage.sample(kind, at);
+            at = at + stage.beats(55, 70);
+        }
+        for other in stage
+            .rng
+            .some(others.clone(), 2)
+            .iter()
+            .map(NodeId::to_string)
+        {
+            let (kind, lasts) = (stage.kind(BRIEFLY_AWAY), stage.beats(150, 250));
+            stage.add((kind, &other), at, lasts, "");
+            at = at + lasts + stage.beats(30, 60);
+        }
+    }
+}

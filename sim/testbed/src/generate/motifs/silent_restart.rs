@@ -1,0 +1,33 @@
+//! Servers restart while clients are silent, after an operation if the system has one. So the last thing in their logs is that
+//! operation, an election or a former restart. A later write would have saved what these leave unsaved.
+
+use super::{Motif, RESTARTS, Stage, operation};
+
+pub(super) const MOTIF: Motif = Motif {
+    name: "restart in a silence",
+    weight: |stage| match stage.may_silence && stage.has_any(RESTARTS) {
+        true if operation::is_possible(stage) => 5,
+        is_possible => usize::from(is_possible),
+    },
+    play,
+};
+
+fn play(stage: &mut Stage) {
+    for from in stage.rounds(6) {
+        let mut at = from + stage.beats(20, 50);
+        if operation::is_possible(stage) {
+            operation::perform(stage, at);
+            at = at + stage.beats(50, 150);
+        }
+        let target = match stage.has_blackouts() && stage.rng.often(25) {
+            true => "all".to_owned(),
+            false => stage.target(),
+        };
+        for _ in 0..stage.rng.between(1, 2) {
+            let (kind, down) = (stage.kind(RESTARTS), stage.beats(2, 30));
+            stage.add((kind, &target), at, down, "");
+            at = at + down + stage.beats(50, 100);
+        }
+        stage.silence(from, at - from);
+    }
+}
