@@ -19,7 +19,9 @@ pub(super) struct Lookout {
 impl Lookout {
     pub(super) fn look(&mut self, env: &mut Environment, nodes: &dyn Processes) {
         let history = nodes.history();
-        if env.steps < self.next_step || history.length() == self.moments {
+        // The reads of an audit are marked as final while it lasts, though the replicas still have time to converge.
+        let is_provisional = env.clients.audit.is_reading();
+        if env.steps < self.next_step || history.length() == self.moments || is_provisional {
             return;
         }
         self.moments = history.length();

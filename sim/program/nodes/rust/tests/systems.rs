@@ -178,6 +178,13 @@ fn servers_that_share_nothing_do_not_agree() {
     folder.expect(RUN, 1, &["the servers end with different values"]);
 }
 
+fn replicas_with_many_keys_are_convicted_only_after_their_time_to_converge() {
+    let agree = ("\"linearizable\"", "\"replicas_agree\"\nconvergence = '3s'");
+    let folder = store(&[("nodes = 1", "nodes = 2"), ("keys = 2", "keys = 64"), agree]);
+    // The fault phase ends at 2 s. The recovery may take 5 s, and convergence 3 s more.
+    folder.expect(RUN, 1, &["replicas_agree at 10."]);
+}
+
 fn durable_sees_a_loss_of_the_only_key_before_it_is_overwritten() {
     let durable = [
         ("\"linearizable\"", "\"durable\"\nconvergence = '100ms'"),
@@ -535,6 +542,7 @@ pub(crate) fn all() -> Vec<Trial> {
         trace_shows_requests_syncs_and_logs_and_payloads_on_request,
         roles_and_events_come_from_the_log,
         servers_that_share_nothing_do_not_agree,
+        replicas_with_many_keys_are_convicted_only_after_their_time_to_converge,
         durable_sees_a_loss_of_the_only_key_before_it_is_overwritten,
         named_guarantee_that_judges_nothing_is_unknown_unless_accepted,
         server_that_leaves_unasked_makes_the_run_unknown,
