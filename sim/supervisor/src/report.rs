@@ -17,7 +17,7 @@ pub struct Report {
     pub survived: BTreeSet<String>,
     /// Whether it has waited for input, and got some.
     pub has_served: bool,
-    /// The limits of the supervisor at which a call has failed, such as `64 processes`.
+    /// The limits of the supervisor at which a call has failed, such as `256 processes`.
     pub exceeded_limits: BTreeSet<String>,
     /// The files of the machine that it has executed or loaded. Those that it has only read count unless they are the system's.
     pub code_files: BTreeSet<PathBuf>,

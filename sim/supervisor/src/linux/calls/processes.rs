@@ -15,8 +15,8 @@ use crate::linux::failure::{Result, fail};
 use crate::linux::process::{Exit, Id, Pending, Process, Reason, Thread, Zombie, all_threads};
 use crate::linux::tracee::bytes_of;
 
-/// Beyond these, `clone` fails with `EAGAIN`.
-const MOST_PROCESSES: usize = 64;
+/// Beyond these, `clone` fails with `EAGAIN`. PostgreSQL has a process for each of its 100 connections, and some more.
+const MOST_PROCESSES: usize = 256;
 const MOST_THREADS: usize = 10_000;
 
 impl Zombie {
