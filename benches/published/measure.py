@@ -29,6 +29,7 @@ class Bug:
     system: str
     symptom: str
     control: list[str]
+    cause: list[str] = field(default_factory=list)
     made_for: str = "none"
 
     @property
@@ -67,7 +68,8 @@ def search(netsplit: Path, bug: Bug, minutes: float, log: Path) -> Search:
             result = json.loads(line)
             found.scenarios += 1
             violated = result.get("violated", [])
-            if any(re.search(bug.symptom, f"{name}: {text}", re.DOTALL) for name, text in violated):
+            has_symptom = any(re.search(bug.symptom, f"{name}: {text}", re.DOTALL) for name, text in violated)
+            if has_symptom and (not bug.cause or re.search(bug.cause[0], result["scenario"])):
                 found.seed = result["seed"]
                 sweep.send_signal(signal.SIGINT)
             elif result["verdict"] != "holds":
@@ -79,10 +81,11 @@ def search(netsplit: Path, bug: Bug, minutes: float, log: Path) -> Search:
 
 
 def control(netsplit: Path, bug: Bug, failing: Path) -> str:
-    if not bug.control:
+    if not bug.control and not bug.cause:
         return "none"
-    log = failing.with_name("control.log")
-    command: list[str | Path] = [netsplit, "replay", failing, *(f"--option={option}" for option in bug.control)]
+    file, log, text = failing.with_name("control.toml"), failing.with_name("control.log"), failing.read_text()
+    file.write_text(re.sub(bug.cause[0], bug.cause[1], text) if bug.cause else text)
+    command: list[str | Path] = [netsplit, "replay", file, *(f"--option={option}" for option in bug.control)]
     with log.open("w") as output:
         code = subprocess.run(command, stdout=output, stderr=subprocess.STDOUT, check=False).returncode
     return VERDICTS.get(code) or fail(log.read_text())
@@ -123,7 +126,7 @@ def main() -> None:
     parser.add_argument("--shrink-seconds", type=int, default=120, help="longest search for a smaller scenario; default: 120")
     parser.add_argument("--out", type=Path, default="target/published", help="folder for scenarios and logs; default: %(default)s")
     parser.add_argument("--dry-run", action="store_true", help=argparse.SUPPRESS)
-    arguments = parser.parse_args()
+    arguments = parser.parse_intermixed_args()
     if not arguments.netsplit.is_file():
         fail(f"{arguments.netsplit} is no file: `cargo build --release` makes target/release/netsplit")
     if unknown := [name for name in arguments.bug if name not in bugs]:

@@ -176,7 +176,7 @@ fn compose_file_is_swept_and_its_failure_shrinks_to_a_scenario_that_names_it() {
     folder.expect("sweep compose.yaml --seeds 0..4", 0, &[]);
     folder.put("tests/singleton_driver_put", "#!/bin/sh\nfor i in 1 2 3 4 5 6 7 8 9; do sleep 1; server ask db PUT /k0 1 || exit 7; done");
     folder.expect(
-        "sweep compose.yaml --seeds 0..4 --json found.jsonl",
+        "sweep compose.yaml --seeds 0..12 --json found.jsonl",
         1,
         &["exited with code 7"],
     );
