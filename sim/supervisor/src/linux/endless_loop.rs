@@ -12,7 +12,7 @@ use nix::sys::signal::Signal;
 use super::failure::Result;
 use super::random::Digest;
 use super::tracee::{Stop, Tracee, lost};
-use super::x86_64::{PAGE_SIZE, Registers};
+use super::x86_64::{PAGE_SIZE, PUSH_FLAGS, Registers, SYSCALL};
 
 /// The most instructions of one round.
 const LONGEST_ROUND: usize = 20_000;
@@ -64,17 +64,18 @@ impl Tracee {
             .any(|it| it.is_shared && !it.path.starts_with("/usr")))
     }
 
-    /// Returns false if the instruction has stopped for the supervisor. The process then stands before it again.
+    /// Returns false if the instruction is a system call, reads the flags, or has stopped for the supervisor. The process then stands before it.
     fn run_instruction(&self) -> Result<bool> {
+        // A single step over one of these leaves its trap behind: as a pending SIGTRAP after a call that the filter has refused, or as
+        // a flag on the stack. The guest would die of it later.
+        let code = self.read(self.registers()?.instruction_pointer(), SYSCALL.len());
+        if code.is_ok_and(|code| code == SYSCALL || code[0] == PUSH_FLAGS) {
+            return Ok(false);
+        }
         loop {
             ptrace::step(self.pid(), None).map_err(lost)?;
             match self.wait()? {
                 Stop::Tick => {}
-                Stop::Call | Stop::Signal(Signal::SIGSYS | Signal::SIGPIPE) => {
-                    let mut registers = self.registers()?;
-                    registers.repeat_call();
-                    return self.set_registers(&registers).and(Ok(false));
-                }
                 stop => return Ok(stop == Stop::Signal(Signal::SIGTRAP)),
             }
         }

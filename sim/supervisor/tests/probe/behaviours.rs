@@ -56,6 +56,13 @@ pub(crate) fn run(arguments: &[String]) -> Result {
         ),
         ["overflow"] => drop(thread::spawn(|| recurse(0)).join()),
         ["spin", step] => spin(step.parse()?),
+        ["sockets_after_a_spin"] => {
+            spin(0);
+            for _ in 0..20_000 {
+                (0..3000).for_each(|round| _ = black_box(round));
+                drop(UdpSocket::bind("127.0.0.1:0"));
+            }
+        }
         ["loop"] => loop {
             black_box(());
         },

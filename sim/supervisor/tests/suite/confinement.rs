@@ -229,6 +229,17 @@ fn spinning_thread_makes_way_and_marks_the_run_if_it_counts() {
     );
 }
 
+/// After one spin, the supervisor looks for another at each tick of its watchdog, by single steps.
+#[test]
+fn search_for_a_spin_leaves_no_trap_at_a_call_on_a_socket() {
+    let mut start = start(0);
+    start.limits.busy_ms = 400;
+    let [run, again] = [(); 2].map(|()| Run::new(&probe(&["sockets_after_a_spin"]), &start));
+    let ending = run.guest.ended().map(ToString::to_string);
+    assert_eq!(ending.as_deref(), Some("exited with code 0"));
+    assert_eq!(run.fingerprint(), again.fingerprint());
+}
+
 #[test]
 fn rdrand_follows_the_seed_also_in_a_child() {
     let folder = Folder::new();

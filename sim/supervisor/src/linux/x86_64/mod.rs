@@ -25,6 +25,10 @@ pub(crate) use vdso::{CLOCK_STEP_NS, SYS_CLOCK_POLLED, WALL_CLOCKS};
 
 pub(crate) const PAGE_SIZE: u64 = 4096;
 
+/// The machine code of `syscall` and of `pushfq`.
+pub(crate) const SYSCALL: [u8; 2] = [0x0f, 0x05];
+pub(crate) const PUSH_FLAGS: u8 = 0x9c;
+
 /// No guest gets these addresses, whether it is visited or not. They lie 1.6 GiB above its binary, and 16 GiB below its libraries.
 const RESERVED: Range<u64> = 0x5555_c000_0000..0x7ffc_0000_0000;
 /// Those of them at which Linux puts the supervisor's own code and data, but for one start in four hundred.

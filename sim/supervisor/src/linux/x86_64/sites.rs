@@ -10,7 +10,7 @@ use iced_x86::{Decoder, DecoderOptions, Instruction, Mnemonic};
 use nix::libc;
 use nix::sys::ptrace::{self, AddressType};
 
-use super::{PAGE_SIZE, TRAMPOLINES, VDSO};
+use super::{PAGE_SIZE, SYSCALL, TRAMPOLINES, VDSO};
 use crate::linux::failure::Result;
 use crate::linux::mappings::Mapping;
 use crate::linux::tracee::{Tracee, lost};
@@ -18,7 +18,6 @@ use crate::linux::tracee::{Tracee, lost};
 /// The stops after which a site is patched, which costs about as much as ten.
 const PATIENCE: u8 = 10;
 
-const SYSCALL: [u8; 2] = [0x0f, 0x05];
 const JUMP: u8 = 0xe9;
 const JUMP_BYTES: usize = 5;
 const LONGEST_INSTRUCTION: usize = 15;
