@@ -29,7 +29,7 @@ class Bug:
     system: str
     symptom: str
     control: list[str]
-    cause: list[str] = field(default_factory=list)
+    harmless: list[str] = field(default_factory=list)
     made_for: str = "none"
 
     @property
@@ -44,6 +44,7 @@ class Search:
     seconds: float = 0
     scenarios: int = 0
     seed: int | None = None
+    scenario: str = ""
     others: Counter[str] = field(default_factory=Counter)
 
 
@@ -57,10 +58,10 @@ def processor_seconds() -> float:
     return usage.ru_utime + usage.ru_stime
 
 
-def search(netsplit: Path, bug: Bug, minutes: float, log: Path) -> Search:
-    """Sweeps on one thread, and interrupts the sweep at the first failure with the symptom."""
-    found, before = Search(), processor_seconds()
-    command: list[str | Path] = [netsplit, "sweep", bug.file, "--jobs=1", f"--minutes={minutes}", "--json=-"]
+def search(netsplit: Path, bug: Bug, seconds: float, found: Search, log: Path) -> None:
+    """Sweeps the next seeds on one thread, and interrupts the sweep at the first failure with the symptom."""
+    found.seed, before, first = None, processor_seconds(), found.scenarios
+    command: list[str | Path] = [netsplit, "sweep", bug.file, "--jobs=1", f"--minutes={seconds / 60}", f"--seeds={first}..1000000", "--json=-"]
     with log.open("w") as errors, subprocess.Popen(command, stdout=subprocess.PIPE, stderr=errors, text=True) as sweep:
         for line in sweep.stdout or ():
             if found.seed is not None:
@@ -68,23 +69,23 @@ def search(netsplit: Path, bug: Bug, minutes: float, log: Path) -> Search:
             result = json.loads(line)
             found.scenarios += 1
             violated = result.get("violated", [])
-            has_symptom = any(re.search(bug.symptom, f"{name}: {text}", re.DOTALL) for name, text in violated)
-            if has_symptom and (not bug.cause or re.search(bug.cause[0], result["scenario"])):
-                found.seed = result["seed"]
-                sweep.send_signal(signal.SIGINT)
+            if any(re.search(bug.symptom, f"{name}: {text}", re.DOTALL) for name, text in violated):
+                found.seed, found.scenario = result["seed"], result["scenario"]
             elif result["verdict"] != "holds":
-                found.others[violated[0][0] if violated else result["verdict"]] += 1
-    if sweep.returncode not in VERDICTS or not found.scenarios:
+                found.others[f"`{violated[0][0] if violated else result['verdict']}`"] += 1
+            # After its last result a sweep would explain its other failures, which is no part of the search.
+            if found.seed is not None or result["plan"].get("last"):
+                sweep.send_signal(signal.SIGINT)
+    if sweep.returncode not in VERDICTS or found.scenarios == first:
         fail(f"the sweep of {bug.file} has run no scenario, or has ended with an error:\n{log.read_text()}")
-    found.seconds = processor_seconds() - before
-    return found
+    found.seconds += processor_seconds() - before
 
 
 def control(netsplit: Path, bug: Bug, failing: Path) -> str:
-    if not bug.control and not bug.cause:
+    if not bug.control and not bug.harmless:
         return "none"
     file, log, text = failing.with_name("control.toml"), failing.with_name("control.log"), failing.read_text()
-    file.write_text(re.sub(bug.cause[0], bug.cause[1], text) if bug.cause else text)
+    file.write_text(re.sub(bug.harmless[0], bug.harmless[1], text) if bug.harmless else text)
     command: list[str | Path] = [netsplit, "replay", file, *(f"--option={option}" for option in bug.control)]
     with log.open("w") as output:
         code = subprocess.run(command, stdout=output, stderr=subprocess.STDOUT, check=False).returncode
@@ -106,15 +107,20 @@ def shrunk(netsplit: Path, failing: Path, seconds: int) -> str:
 def measure(bug: Bug, arguments: argparse.Namespace) -> list[str]:
     netsplit, folder = arguments.netsplit, arguments.out / bug.name
     folder.mkdir(parents=True, exist_ok=True)
-    found = search(netsplit, bug, arguments.minutes, folder / "sweep.log")
-    cells = [f"[{bug.name}]({bug.address})", bug.version]
-    others = ", ".join(f"{count} `{name}`" for name, count in found.others.most_common())
-    if found.seed is None:
-        return [*cells, f"not in {found.seconds:.0f} s", str(found.scenarios), "", "", bug.made_for, others]
-    failing = folder / "failing.toml"
-    failing.write_bytes(subprocess.check_output([netsplit, "sweep", bug.file, f"--print-scenario={found.seed}"]))
-    small = shrunk(netsplit, failing, arguments.shrink_seconds)
-    return [*cells, f"{found.seconds:.0f} s", str(found.scenarios), small, control(netsplit, bug, failing), bug.made_for, others]
+    found, failing, cells = Search(), folder / "failing.toml", None
+    while cells is None and found.seconds < arguments.minutes * 60:
+        search(netsplit, bug, arguments.minutes * 60 - found.seconds, found, folder / "sweep.log")
+        if found.seed is None:
+            continue
+        failing.write_text(found.scenario)
+        # A failure that the control shares is another bug with the same symptom.
+        if (verdict := control(netsplit, bug, failing)) == "fails":
+            found.others["of another bug, which the control has too"] += 1
+        else:
+            cells = [f"{found.seconds:.0f} s", str(found.scenarios), shrunk(netsplit, failing, arguments.shrink_seconds), verdict]
+    cells = cells or [f"not in {found.seconds:.0f} s", str(found.scenarios), "", ""]
+    others = ", ".join(f"{count} {name}" for name, count in found.others.most_common())
+    return [f"[{bug.name}]({bug.address})", bug.version, *cells, bug.made_for, others]
 
 
 def main() -> None:
@@ -122,7 +128,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(prog="benches/published/run", description=__doc__)
     parser.add_argument("netsplit", type=lambda path: Path(path).resolve(), help="the program, as a release build")
     parser.add_argument("bug", nargs="*", help=f"default: all, which are {', '.join(bugs)}")
-    parser.add_argument("--minutes", type=float, default=15, help="longest sweep for a bug; default: 15")
+    parser.add_argument("--minutes", type=float, default=15, help="processor time of the search for a bug; default: 15")
     parser.add_argument("--shrink-seconds", type=int, default=120, help="longest search for a smaller scenario; default: 120")
     parser.add_argument("--out", type=Path, default="target/published", help="folder for scenarios and logs; default: %(default)s")
     parser.add_argument("--dry-run", action="store_true", help=argparse.SUPPRESS)

@@ -202,7 +202,15 @@ fn smaller_system(document: &Document, first_server: u32) -> Vec<Document> {
 
 /// The scenario with a lower number, and variants that name only so many nodes, from `first` on.
 fn with_number(document: &Document, path: &[&str], first: u32, number: i64) -> Vec<Document> {
-    let fewer = document.with(path, Some(number.into()));
+    let mut fewer = document.with(path, Some(number.into()));
+    // The first client is no reader.
+    let readers = ["workload", "readers"];
+    if let (["workload", "clients"], Some(Value::Integer(count))) = (path, document.at(&readers)) {
+        fewer.set(
+            &readers,
+            (number > 1).then(|| (*count).min(number - 1).into()),
+        );
+    }
     let mut all = match path {
         ["workload", "keys"] => Vec::new(),
         _ => without_nodes_above(&fewer, first.into(), number),
@@ -443,6 +451,10 @@ mod tests {
     #[test]
     fn zones_targets_and_phases_of_load_get_smaller() {
         for (large, small) in [
+            (
+                "workload = { clients = 4, readers = 3 }",
+                "workload = { clients = 2, readers = 1 }",
+            ),
             (
                 "nodes = 4\nfault = [{ crash = 'n1' }, { wipe = 'n4' }, { drop.to = 'n4' }]",
                 "nodes = 2\nfault = [{ crash = 'n1' }, { wipe = 'n2' }, { drop.to = 'n2' }]",

@@ -556,8 +556,10 @@ mod tests {
                 .any(|key| RESTARTS.contains(&&**key))
         };
         let all = scenarios(&["partition", "power_loss"], 200);
-        let count = all.iter().filter(restarts).count();
-        assert!((100..150).contains(&count), "{count}");
+        let with_faults = all.iter().filter(|setup| !setup.faults.is_empty());
+        let spared = with_faults.filter(|setup| !restarts(setup)).count();
+        // About a fifth of the 188 with faults.
+        assert!((25..55).contains(&spared), "{spared}");
     }
 
     #[test]
