@@ -111,7 +111,7 @@ fn wrong_steps_and_triggers_are_refused_with_what_would_be_right() {
     let step = |action: &str| error(&format!("[[step]]\nat = \"1s\"\ndo = \"{action}\""));
     for (message, part) in [
         (fault("at = \"1s\""), "this fault waits for none"),
-        (fault("delay = \"1s\""), "a delay behind no event"),
+        (fault("delay = \"1s\""), "`delay` without `after`"),
         (fault("after = \"becomes a leader\""), "becomes leader"),
         (fault(""), "add one: at = \"2s\""),
         (step("put k10"), "one of k0 to k9"),

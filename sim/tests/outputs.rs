@@ -492,7 +492,7 @@ fn replay_warns_only_of_a_key_that_the_run_never_uses() {
     for (filter, warns) in [("k0", false), ("k0 --until 1us", false), ("k1", true)] {
         let (code, _, error) = run_line(folder.path(), &format!("replay a.toml --key {filter}"));
         assert_eq!(code, Some(1), "{error}");
-        assert_eq!(error.contains("no event of this run"), warns, "{filter}");
+        assert_eq!(error.contains("no step of this run"), warns, "{filter}");
     }
 }
 

@@ -62,7 +62,7 @@ use netsplit_report::{diagnostic, editor_schema, list, manual, schema, verdict};
 
 /// A deterministic simulation testbed for replication protocols.
 ///
-/// Without a command, every shipped scenario is run, on as many of its seeds as a budget of events allows. Exit code: 0 all
+/// Without a command, every shipped scenario is run, on as many of its seeds as a budget of steps allows. Exit code: 0 all
 /// as expected, 1 a violation, 2 an unknown result, 3 an invalid command or scenario.
 #[derive(Parser)]
 #[command(name = "netsplit", version, max_term_width = 100)]

@@ -17,8 +17,8 @@ pub fn render(trial: &Trial<'_>, only: Option<&str>, bugs: &[(&str, Convictions)
         "# Convictions: `{mode}`\n\nA conviction is a generated scenario that fails with the bug and passes without it. The sweep for a bug \
          ends after {}, or after {ENOUGH} convictions. Made by `{command}`, the same on every machine.\n\n\
          {convicted} of {} {} convicted.\n\n\
-         | bug | convictions | seeds | events for each | most often by |\n|---|---:|---:|---:|---|\n",
-        counted(events, "event"),
+         | bug | convictions | seeds | steps for each | most often by |\n|---|---:|---:|---:|---|\n",
+        counted(events, "step"),
         bugs.len(),
         if convicted == 1 { "is" } else { "are" },
     );

@@ -21,11 +21,13 @@ pub fn time_of(steps: &Steps, number: u64) -> Time {
 pub fn text(curve: &Curve, violation: &Violation, steps: &Steps) -> String {
     let (tried, broken) = (curve.tried, violation.broken);
     let faults = match curve.drops_faults {
-        true => ", and without the faults that have not begun: with them nearly all fail",
+        true => {
+            "\nfaults that have not begun at a step are left out, since nearly all continuations fail with them"
+        }
         false => "",
     };
     let mut text = format!(
-        "continuations that violate `{broken}`, of {tried} with other draws after each step{faults} ({}):\n",
+        "each row has a step, its time, and how many of {tried} random continuations from there violate `{broken}` ({}){faults}\n",
         counted(curve.runs, "run")
     );
     let jumps = curve.jumps();
@@ -62,7 +64,7 @@ pub fn text(curve: &Curve, violation: &Violation, steps: &Steps) -> String {
         .next()
         .is_some_and(|it| it * 2 >= tried);
     text.extend(jumps.is_empty().then_some(match is_doomed {
-        true => "\nthe run is lost from its start: the bug needs no luck. --why shows how it acts\n",
+        true => "\nmost continuations fail from the first step on, so no rare order is needed. --why shows the steps that matter\n",
         false => "\nno single step decides. More --runs, or a scenario that `shrink` has made, may show one\n",
     }));
     text

@@ -51,7 +51,7 @@ impl Reported {
             calls.map(|it| format!(".{}(&{:?})", it.0, Vec::from_iter(it.1 - it.2))),
         );
         (!calls.is_empty())
-            .then(|| format!("no fault was aimed at what only rare runs report: add `{calls}`"))
+            .then(|| format!("some names were missing in the trial runs, so no fault was aimed at them: add `{calls}`"))
     }
 }
 

@@ -34,7 +34,7 @@ impl Testbed<'_> {
         let matrix = args.experiment.matrix()?;
         if let Some(setting) = matrix.first_within(&IGNORED_KEYS) {
             miette::bail!(
-                help = "the search sets the duration itself, and leaves out steps, load and expect; `run` takes this key",
+                help = "the search sets the duration itself, and leaves out [[step]], [[load]] and [expect]; `run` takes this key",
                 "{setting} has no effect on `bench`"
             );
         }

@@ -34,7 +34,7 @@ pub(super) struct DetectBugsArgs {
     /// that each build has anew, so that no generator is tuned to its seeds.
     #[arg(long, value_name = "SEED", value_parser = clap::value_parser!(u64).range(..u64::MAX))]
     first_seed: Option<u64>,
-    /// Count the failing seeds of each bug within so many simulation events, such as 5000000, in place of the seeds until the first.
+    /// Count the failing seeds of each bug within so many steps, such as 5000000, in place of the seeds until the first.
     #[arg(long, value_name = "COUNT", conflicts_with = "seeds", value_parser = clap::value_parser!(u64).range(1..))]
     events: Option<u64>,
     #[command(flatten)]

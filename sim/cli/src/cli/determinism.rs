@@ -264,7 +264,8 @@ fn first_difference(here: &str, there: &str) -> String {
         .zip(&there)
         .position(|(one, other)| one != other)
     else {
-        return "every event is the same as text: what differs is the content of a message or a state".into();
+        return "every step has the same text, so the content of a message or of a state differs"
+            .into();
     };
     let mut story: Vec<String> = here[place.saturating_sub(CONTEXT)..place]
         .iter()
@@ -289,6 +290,8 @@ mod tests {
 
     #[test]
     fn equal_transcripts_are_said_to_be_equal() {
-        assert!(first_difference("a\nb", "a\nb\nsummary").starts_with("every event is the same"));
+        assert!(
+            first_difference("a\nb", "a\nb\nsummary").starts_with("every step has the same text")
+        );
     }
 }

@@ -30,10 +30,13 @@ pub(super) fn report(events: &[netsplit_testbed::scenario::Name], pairs: &EventP
     let pairs = netsplit_report::counted(seen.len() * seen.len(), "pair");
     lines.insert(
         0,
-        format!("{met} of {pairs} of events happened within {MEETING}; never behind"),
+        format!("{met} of {pairs} of events happened within {MEETING}. Each line has an event, and those that never followed it so soon"),
     );
     if !alone.is_empty() {
-        lines.push(format!("near no other event, or never: {}", names(&alone)));
+        lines.push(format!(
+            "events that never occurred, or never near another: {}",
+            names(&alone)
+        ));
     }
     lines.join("\n") + "\n"
 }

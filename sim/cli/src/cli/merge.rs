@@ -49,7 +49,7 @@ pub(super) struct MergeArgs {
     /// out.
     #[arg(long, value_name = "FOLDER")]
     shrink: Option<PathBuf>,
-    /// How long to shrink each, in seconds. Default: the budget of events that `shrink` has.
+    /// How long to shrink each, in seconds. Default: the budget of steps that `shrink` has.
     #[arg(long, requires = "shrink")]
     seconds: Option<u64>,
 }

@@ -37,31 +37,31 @@ pub(super) struct ReplayArgs {
     /// The seed. Default: the first of the file.
     #[arg(long, value_parser = |text: &str| text.parse::<u64>().or(Err("write one number, as in 17")))]
     seed: Option<u64>,
-    /// Show every event. Default: the events that NETSPLIT_LOG selects, as in `raft=debug,world=trace`. With the name of
+    /// Show every step. Default: the lines that NETSPLIT_LOG selects, as in `raft=debug,world=trace`. With the name of
     /// your crate, it also selects your own `tracing` events, and with `syscall` the system calls of programs.
     /// Without --trace, the next four flags narrow that selection, if it is set.
     #[arg(long)]
     trace: bool,
-    /// Show every event, with all bytes that real servers send.
+    /// Show every step, with all bytes that real servers send.
     #[arg(long)]
     payloads: bool,
-    /// Show every event from this instant on: 2.5s.
+    /// Show every step from this instant on: 2.5s.
     #[arg(long)]
     from: Option<Span>,
-    /// Show every event up to this instant: 3.5s.
+    /// Show every step up to this instant: 3.5s.
     #[arg(long)]
     until: Option<Span>,
-    /// Show every event at this node, and what affects all: n3.
+    /// Show every step at this node, and what affects all: n3.
     #[arg(long)]
     node: Option<String>,
-    /// Show every event about this key, and all faults, restarts and changes of role: k7.
+    /// Show every step about this key, and all faults, restarts and changes of role: k7.
     #[arg(long)]
     key: Option<String>,
     /// Write the history of client operations to this file, for `netsplit check` and other checkers: as JSON lines, or as EDN for
     /// a Maelstrom node.
     #[arg(long, value_name = "FILE", conflicts_with = "host")]
     history: Option<PathBuf>,
-    /// Write the run as an HTML page, with a timeline and plots of latency, throughput and lag. Of a long run it shows each event
+    /// Write the run as an HTML page, with a timeline and plots of latency, throughput and lag. Of a long run it shows each step
     /// around the violation and the faults, or from --from to --until, and counts of the others.
     #[arg(long, value_name = "OUT", conflicts_with_all = ["trace", "payloads", "node", "key", "host"])]
     html: Option<PathBuf>,
@@ -77,7 +77,7 @@ pub(super) struct ReplayArgs {
     /// Tell the tracer of `run --check-determinism` which step is running.
     #[arg(long, hide = true, requires = "digest")]
     announce_steps: bool,
-    /// Runtime of the nodes.
+    /// The backend that runs the nodes.
     #[arg(long, default_value = "world", value_parser = super::run::backends())]
     host: Backend,
     #[command(flatten)]
@@ -310,7 +310,7 @@ fn print_trace(filter: TraceFilter, work: impl Fn() -> Run) -> Run {
         let (_, is_used) = trace::write(only_key, std::io::sink(), &work);
         if !is_used {
             eprintln!(
-                "no event of this run names {key}; --trace without --key shows the keys in use"
+                "no step of this run names {key}; --trace without --key shows the keys in use"
             );
         }
     }

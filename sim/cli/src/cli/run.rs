@@ -50,7 +50,7 @@ pub(super) struct RunArgs {
     /// List each guarantee with the operations that it judged, and how often each fault struck.
     #[arg(long, short)]
     verbose: bool,
-    /// Repeat each run in a fresh process, and show the first event that differs, if any. On Linux for x86-64, also name the
+    /// Repeat each run in a fresh process, and show the first step that differs, if any. On Linux for x86-64, also name the
     /// calls by which the code under test leaves the simulation.
     #[arg(long)]
     check_determinism: bool,
@@ -70,7 +70,7 @@ pub(super) struct RunArgs {
     experiment: ExperimentArgs,
     #[command(flatten)]
     ci: ci::CiArgs,
-    /// Runtime of the nodes. A protocol should pass on each. `sweep` and `shrink` always use the default.
+    /// The backend that runs the nodes. A protocol should pass on each. `sweep` and `shrink` always use the default.
     #[arg(long, default_value = "world", value_parser = backends())]
     host: Backend,
 }

@@ -36,7 +36,7 @@ pub(super) struct ShrinkArgs {
     /// free number. A widened twin, with ranges of times and many seeds, is written beside it as `NAME.wide.toml`.
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
-    /// Budget of the search in simulation events, with which the result is the same on every machine. An event of a slow mode
+    /// Budget of the search in steps, with which the result is the same on every machine. A step of a slow mode
     /// counts many times. Default: 60000000, and up to ten times that if runs are long. That is about half a minute of one core for
     /// Rust code. For programs it is minutes: the first line of the output has the time of a run, and how many the budget pays for.
     #[arg(long)]
@@ -149,8 +149,8 @@ fn failing_seed(
 fn size(failure: &Failure) -> String {
     let faults = counted(failure.faults_struck(), "fault");
     let nodes = counted(failure.nodes, "node");
-    let events = counted(failure.run.events, "event");
-    format!("{faults}, {nodes} including clients, {events}")
+    let steps = counted(failure.run.events, "step");
+    format!("{faults}, {nodes} including clients, {steps}")
 }
 
 impl Testbed<'_> {
@@ -323,7 +323,7 @@ impl Testbed<'_> {
                 shrinker.events / first.run.cost.max(1),
             );
             let bound = limits.time.map_or_else(
-                || format!("the budget pays for {runs} such runs, or more shorter ones"),
+                || format!("the budget pays for {runs} runs of this length"),
                 |time| format!("no further one begins after {} s", time.as_secs()),
             );
             watch.suspend(|| eprintln!("a run takes {each:.1} s; {bound}"));
@@ -369,7 +369,7 @@ impl Testbed<'_> {
             eprintln!("time is up: `shrink --seconds` may find a smaller scenario");
         } else if is_spent && smallest.faults_struck() > 1 {
             eprintln!(
-                "the budget of {} events is spent: `shrink --events` with more may find a smaller scenario",
+                "the budget of {} steps is spent; a larger `--events` may find a smaller scenario",
                 shrinker.events
             );
         }

@@ -192,7 +192,7 @@ impl Causes {
         };
         let others = match self.left_out {
             0 => String::new(),
-            count => format!("; {count} more tell less"),
+            count => format!("; {count} others are left out"),
         };
         let (count, broken) = (counted(self.shown.len(), "step"), violation.broken);
         let mut text = format!("{count} that `{broken}` depends on, since {since}{others}:\n");

@@ -92,7 +92,7 @@ impl Validator<'_> {
     ) -> Result<(Spanned<SpanRange>, Option<EventTrigger>), ScenarioError> {
         match (at, after, delay) {
             (_, None, Some(delay)) => Err(self
-                .at(delay.span(), "a delay behind no event")
+                .at(delay.span(), "`delay` without `after`")
                 .help("name one, as in after = \"becomes leader\", or write `at` alone")),
             (None, None, None) => Err(self
                 .at(place, "there is no start")

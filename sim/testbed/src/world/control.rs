@@ -167,14 +167,15 @@ impl Environment<'_> {
     #[cold]
     pub(super) fn report_livelock(&mut self, last: &str) {
         let evidence = format!(
-            "more than {MAX_EVENTS_AT_ONE_TIME} events at one instant, as from a timer that is armed again with a delay of zero{last}"
+            "more than {MAX_EVENTS_AT_ONE_TIME} steps at one instant, as from a timer that is armed again with a delay of zero{last}"
         );
         self.violate("no_livelock", "", evidence);
     }
 
     #[cold]
     pub(super) fn report_storm(&mut self, queued: usize, allowed: usize) {
-        let evidence = format!("{queued} events are queued, and {allowed} are allowed");
+        let evidence =
+            format!("{queued} messages and timers are queued, and {allowed} are allowed");
         self.violate("no_message_storm", "", evidence);
     }
 

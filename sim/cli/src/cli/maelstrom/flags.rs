@@ -101,7 +101,7 @@ pub(in crate::cli) struct TestArgs {
     /// Least number of runs, each with another seed.
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = value_parser!(u32).range(1..))]
     pub(super) test_count: u32,
-    /// Run this seed. Default: seeds from 0 on, as many as a budget of events allows.
+    /// Run this seed. Default: seeds from 0 on, as many as a budget of steps allows.
     #[arg(long, value_parser = crate::cli::one_seed, help_heading = SEEDS)]
     pub(super) seed: Option<u64>,
     /// Run these seeds, from the first to before the second: 0..100.

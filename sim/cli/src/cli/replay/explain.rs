@@ -21,10 +21,10 @@ pub(super) struct ExplainArgs {
     /// --verbose all that are not routine.
     #[arg(long, conflicts_with_all = ["trace", "payloads", "from", "until", "node", "key", "host", "html"])]
     pub(super) why: bool,
-    /// Find the step from which on the run is lost: repeat it up to a step, and go on with other draws. With --html the page shows the curve.
+    /// Find the step that makes the failure certain: repeat the run up to a step, and go on with other random values. With --html the page shows the curve.
     #[arg(long, conflicts_with_all = ["trace", "payloads", "node", "key", "host", "compare"])]
     pub(super) when: bool,
-    /// Budget of --when in runs. Default: those that 30 million events pay for, from 120 to 2400.
+    /// Budget of --when in runs. Default: as many as have 30 million steps together, from 120 to 2400.
     #[arg(long, requires = "when", value_parser = clap::value_parser!(u64).range(20..))]
     runs: Option<u64>,
     /// Show the process of a node and its disk, at the violation or else at the end. In a trace, show what each of its steps has changed.
@@ -33,7 +33,7 @@ pub(super) struct ExplainArgs {
     /// With --state, the instant: 2.5s.
     #[arg(long, value_name = "TIME", requires = "state", conflicts_with_all = ["trace", "payloads", "from", "until", "node", "key", "source"])]
     pub(super) at: Option<Span>,
-    /// Show every event, with the number of its step, and the file and line of each send, write, flush and event of Rust code.
+    /// Show every step, with its number, and the file and line of each send, write, flush and event of Rust code.
     #[arg(long, conflicts_with_all = ["html", "why", "when"])]
     pub(super) source: bool,
     /// Stop before a step under gdb or lldb; NETSPLIT_DEBUGGER names another command. Default: the last step of the accused server.
