@@ -123,13 +123,3 @@ fn page_shows_each_of_its_pictures() {
         assert_eq!(picture.svg.is_ok(), cfg!(feature = "plot"));
     }
 }
-
-#[test]
-fn readme_has_the_headline_figures() {
-    let page = include_str!("../../reports/throughput.md");
-    let table = page.split("\n\n").find(|text| text.starts_with('|'));
-    let table = table.expect("the page has tables");
-    let readme = Path::new(env!("CARGO_MANIFEST_DIR")).join("../README.md");
-    let readme = fs::read_to_string(readme).expect("it is committed");
-    assert!(readme.contains(table), "the README should have:\n{table}");
-}

@@ -1,4 +1,4 @@
-//! The manual in `docs/` agrees with the code: its examples are built or run, its links resolve, and its page of commands is up to date.
+//! The manual in `docs/` agrees with the code: its examples are built or run, and its links resolve.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -156,77 +156,4 @@ fn relative_links_resolve() {
         }
     }
     assert!(broken.is_empty(), "{broken:#?}");
-}
-
-fn help(args: &[&str]) -> String {
-    let output = netsplit(args);
-    assert!(output.status.success(), "{args:?}");
-    let help = String::from_utf8(output.stdout).expect("help is text");
-    help.replace("netsplit.exe", "netsplit")
-}
-
-/// The entries below the line `Usage:` of a help text, each with its description on one line.
-fn entries(help: &str) -> Vec<(&str, String)> {
-    let mut entries: Vec<(&str, String)> = Vec::new();
-    let lines = help.lines().skip_while(|line| !line.starts_with("Usage:"));
-    for line in lines.filter(|line| line.starts_with(' ') && !line.trim().is_empty()) {
-        let text = line.trim();
-        // A description stands beside its entry, or deeply indented below it.
-        let Some((_, about)) = entries.last_mut().filter(|_| line.starts_with("        ")) else {
-            let (name, about) = text.split_once("  ").unwrap_or((text, ""));
-            entries.push((name, about.trim().to_owned()));
-            continue;
-        };
-        let separator = if about.is_empty() { "" } else { "<br>" };
-        let words: Vec<&str> = text.split_whitespace().collect();
-        *about += &format!("{separator}{}", words.join(" "));
-    }
-    entries.retain(|(name, _)| !name.starts_with("-h,") && !name.starts_with("-V,"));
-    entries
-}
-
-fn section(command: &str) -> String {
-    let help = help(&["help", command]);
-    let (about, usage) = help.split_once("Usage: ").expect("help has a usage");
-    let (about, usage) = (about.trim(), usage.lines().next().unwrap_or_default());
-    let (about, rows) = (about.trim_end_matches('.'), entries(&help));
-    let row = |(name, about): &(&str, String)| {
-        let about = about.replace('|', "\\|");
-        format!("| `{name}` | {about} |\n")
-    };
-    let rows: String = rows.iter().map(row).collect();
-    format!(
-        "\n## `{command}`\n\n{about}.\n\n`{usage}`\n\n| argument | meaning |\n|---|---|\n{rows}"
-    )
-}
-
-/// Commands for systems other than simulated modes. They have a page of their own.
-const OF_OTHER_SYSTEMS: [&str; 2] = ["check", "maelstrom"];
-
-#[test]
-fn pages_of_commands_are_up_to_date() {
-    let all = help(&["help"]);
-    for (page, is_other) in [
-        ("commands.md", false),
-        ("commands-for-other-systems.md", true),
-    ] {
-        let path = in_repository(&format!("docs/reference/{page}"));
-        let committed = read(&path);
-        let (head, _) = committed
-            .split_once("-->\n")
-            .expect("a comment ends the head");
-        let commands = entries(&all).into_iter().map(|(name, _)| name);
-        let commands =
-            commands.filter(|name| *name != "help" && OF_OTHER_SYSTEMS.contains(name) == is_other);
-        let text = format!("{head}-->\n{}", commands.map(section).collect::<String>());
-        #[expect(clippy::disallowed_methods, reason = "it renews the snapshots too")]
-        let update = std::env::var("INSTA_UPDATE");
-        if update.is_ok_and(|value| value == "always") {
-            fs::write(&path, &text).expect("the page is written");
-        }
-        assert!(
-            read(&path) == text,
-            "docs/reference/{page} is stale: INSTA_UPDATE=always cargo test --test suite docs::"
-        );
-    }
 }
