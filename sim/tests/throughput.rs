@@ -9,6 +9,8 @@ use netsplit_testbed::scenario::document::Document;
 use proptest::strategy::{Strategy, ValueTree};
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
 
+use crate::full_size::quick_or_full;
+
 /// Each resource, at a value and at a worse one. A slow processor keeps the rates low, and so the test short.
 fn resources(message_us: u64, factor: u64) -> [([&'static str; 2], [toml::Value; 2]); 5] {
     let both = |text: &dyn Fn(u64) -> String| [1, factor].map(|it| text(it).into());
@@ -65,7 +67,7 @@ fn worse_resource_never_raises_the_rate() {
             .current()
     };
     let mut exceptions = Vec::new();
-    for (path, mut base) in files {
+    for (path, mut base) in files.into_iter().take(quick_or_full(1, usize::MAX)) {
         let (message_us, factor) = draw();
         let resources = resources(message_us, factor);
         resources

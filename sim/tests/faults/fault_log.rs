@@ -123,12 +123,12 @@ fn clock_steps_and_largest_skew_are_logged() {
     let leaps = ["0.100000s..0.100000s n2", "0.150000s..0.150000s n2"];
     assert_eq!(windows_of("", &[fault]), leaps);
     assert_eq!(
-        trace::fault_log("", &[fault]).max_clock_skew(),
+        trace::fault_log("", &[fault]).clock_skew_in(Time::ZERO, Time::NEVER),
         Span::secs(2)
     );
     let fault = "at = '100ms', for = '50ms', freeze_clock = 'n2'";
     assert_eq!(
-        trace::fault_log("", &[fault]).max_clock_skew(),
+        trace::fault_log("", &[fault]).clock_skew_in(Time::ZERO, Time::NEVER),
         Span::millis(50)
     );
 }

@@ -366,11 +366,6 @@ impl FaultLog {
             .copied()
     }
 
-    /// The largest distance of any wall clock from world time, in either direction.
-    pub fn max_clock_skew(&self) -> Span {
-        self.clock_skew_in(Time::ZERO, Time::NEVER)
-    }
-
     /// The largest skew that matters in a span. A skew outlasts its end by twice its size, since stamps that a
     /// wrong clock has issued stay ahead of the other clocks.
     pub fn clock_skew_in(&self, from: Time, until: Time) -> Span {
