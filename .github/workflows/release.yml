@@ -1,4 +1,4 @@
-# A tag such as v0.3.0 builds the program for each system, and drafts a release with the archives.
+# A tag such as v0.4.0 builds the program for each system, and drafts a release with the archives.
 # Started by hand, it only builds and tries them.
 name: release
 
