@@ -187,15 +187,7 @@ impl SweptFile {
     ) -> Result<(Document, String), ScenarioError> {
         let mut document = self.document.with_faults(Vec::new());
         let (mut setup, mut rng) = (self.setup.clone(), Rng::of_scale(seed));
-        let mut delays = [rng.one(&LATENCIES), rng.one(&FLUSHES)];
-        if self.shares_starts {
-            let (round, index) = (seed / SEEDS_OF_STARTS, seed % SHARED_STARTS);
-            // The first round has a fast network with a slow disk, and the reverse.
-            let flush = FLUSHES[((round + [2, 1, 0, 1][index as usize]) % 3) as usize];
-            delays = [LATENCIES[index as usize], flush];
-            let start = (round * SHARED_STARTS + index) as i64;
-            document.set(&["options", "start_seed"], Some(start.into()));
-        }
+        let delays = self.choose_start(&mut document, seed, &mut rng);
         vary_delays(&mut document, &mut setup, &mode, delays);
         if document.at(&["expect", "violated"]).is_some() {
             document.set(&["expect", "violated"], None);
@@ -210,10 +202,7 @@ impl SweptFile {
             path => format!("Generated from {path} with seed {seed}."),
         };
         let (calm, duration) = pace.times(setup.length);
-        // The file may have phases of its own, or bounds that depend on its load.
-        let keeps_load = depends_on_delays(&document)
-            || document.at(&["load"]).is_some()
-            || setup.workload.clients == 0;
+        let keeps_load = keeps_load(&document, &setup);
         let shape_load = |document: &mut Document, until: Span, rng| match keeps_load {
             true => LoadShape::Usual,
             false => {
@@ -252,23 +241,42 @@ impl SweptFile {
             mode.facts.excluded_faults.extend(RESTARTS);
         }
         let (drawn, motifs) = draw_faults(&mode, &setup, shape, seed)?;
+        self.add_drawn(&mut document, &drawn, calm, victim);
+        document.set(&["expect", "all_faults"], Some(false.into()));
+        story += &(parts::line(shape.load, &motifs) + &pace.story());
+        Ok((document, story))
+    }
+
+    /// The latency and the time of a sync. Scenarios that share a start have the same.
+    fn choose_start(&self, document: &mut Document, seed: u64, rng: &mut Rng) -> [&'static str; 2] {
+        let mut delays = [rng.one(&LATENCIES), rng.one(&FLUSHES)];
+        if self.shares_starts {
+            let (round, index) = (seed / SEEDS_OF_STARTS, seed % SHARED_STARTS);
+            // The first round has a fast network with a slow disk, and the reverse.
+            let flush = FLUSHES[((round + [2, 1, 0, 1][index as usize]) % 3) as usize];
+            delays = [LATENCIES[index as usize], flush];
+            let start = (round * SHARED_STARTS + index) as i64;
+            document.set(&["options", "start_seed"], Some(start.into()));
+        }
+        delays
+    }
+
+    /// Adds the generated steps, loads and faults to those of the file.
+    fn add_drawn(&self, document: &mut Document, drawn: &Document, calm: Span, victim: NodeId) {
         for list in ["step", "load", "fault"] {
-            let mut tables = tables(&drawn, list);
+            let mut tables = tables(drawn, list);
             tables.iter_mut().for_each(|it| self.fit(it, calm, victim));
             if list == "fault" {
-                give_ids(&mut tables, &document);
+                give_ids(&mut tables, document);
             }
             let all = Vec::from_iter(
-                self::tables(&document, list)
+                self::tables(document, list)
                     .into_iter()
                     .chain(tables)
                     .map(Value::Table),
             );
             document.set(&[list], (!all.is_empty()).then(|| all.into()));
         }
-        document.set(&["expect", "all_faults"], Some(false.into()));
-        story += &(parts::line(shape.load, &motifs) + &pace.story());
-        Ok((document, story))
     }
 
     /// Moves a fault, a step or a load behind the calm start. Only the `victim` loses what is on its disk.
@@ -388,6 +396,11 @@ fn draw_faults(
         Document::read(&Source::new(path_of(mode, seed), text))?,
         motifs,
     ))
+}
+
+/// Whether a file has phases of load of its own, or bounds that depend on its load.
+fn keeps_load(document: &Document, setup: &Setup) -> bool {
+    depends_on_delays(document) || document.at(&["load"]).is_some() || setup.workload.clients == 0
 }
 
 fn depends_on_delays(document: &Document) -> bool {
