@@ -235,6 +235,11 @@ fn shown_path(path: &Path) -> PathBuf {
     path.strip_prefix(here).unwrap_or(path).to_owned()
 }
 
+/// Keys of a fault whose words name no node.
+const NO_TARGETS: [&str; 8] = [
+    "after", "by", "command", "do", "files", "id", "message", "send",
+];
+
 /// The scenario with the nodes of each service in place of its name, where faults and steps have that.
 pub(super) fn with_node_names(source: &Source, services: &BTreeMap<NodeId, Service>) -> Source {
     fn replace(value: &mut Value, services: &BTreeMap<NodeId, Service>) {
@@ -253,9 +258,11 @@ pub(super) fn with_node_names(source: &Source, services: &BTreeMap<NodeId, Servi
             }
             Value::Array(items) => items.iter_mut().for_each(|item| replace(item, services)),
             Value::Table(table) => {
-                let targets = table
-                    .iter_mut()
-                    .filter(|(key, _)| !["after", "id", "do"].contains(&key.as_str()));
+                // A single word under `partition` is a shape, such as `one`.
+                let targets = table.iter_mut().filter(|(key, value)| {
+                    let is_shape = *key == "partition" && value.is_str();
+                    !is_shape && !NO_TARGETS.contains(&key.as_str())
+                });
                 targets.for_each(|(_, inner)| replace(inner, services));
             }
             _ => {}
@@ -269,4 +276,29 @@ pub(super) fn with_node_names(source: &Source, services: &BTreeMap<NodeId, Servi
             .for_each(|faults| replace(faults, services))
     });
     Source::new(source.path.clone(), text)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn service_with_the_name_of_a_shape_replaces_only_targets() {
+        let service = Service {
+            name: "one".to_owned(),
+            ..Service::default()
+        };
+        let services = BTreeMap::from([(NodeId::new('n', 1), service)]);
+        let faults = |target: &str| {
+            let text = format!(
+                "fault = [{{ partition = 'one' }}, {{ partition = ['{target}', 'others'] }}, {{ exec = {{ on = '{target}', command = 'one' }} }}]"
+            );
+            Source::new("file.toml", text)
+        };
+        let read = |source: &Source| Document::read(source).expect("it is TOML").0;
+        assert_eq!(
+            read(&with_node_names(&faults("one"), &services)),
+            read(&faults("n1"))
+        );
+    }
 }
