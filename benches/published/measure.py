@@ -7,12 +7,11 @@ import resource
 import signal
 import subprocess
 import sys
+import tomllib
 from collections import Counter
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import NoReturn
-
-import tomllib
 
 HERE = Path(__file__).parent
 # The exit codes of netsplit.
