@@ -47,7 +47,6 @@ mod node_classes;
 mod option_warnings;
 mod outputs;
 mod properties;
-mod proptest_config;
 mod quorum_accounting;
 mod quorum_register;
 mod released_names;

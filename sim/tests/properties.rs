@@ -8,8 +8,8 @@ use netsplit_testbed::scenario::Source;
 use netsplit_testbed::world::runtime::Backend;
 use proptest::prelude::*;
 
+use crate::fault_lists;
 use crate::full_size::quick_or_full;
-use crate::{fault_lists, proptest_config};
 
 /// Faults of Raft, which [`fault_lists::complete`] extends. WHOM is a target, FACTOR a number of two digits.
 const RAFT_FAULTS: &[&str] = &[
@@ -256,7 +256,7 @@ fn zone_sync() -> impl Strategy<Value = String> {
 }
 
 proptest! {
-    #![proptest_config(proptest_config::config(quick_or_full(16, 100)))]
+    #![proptest_config(ProptestConfig::with_cases(quick_or_full(16, 100)))]
 
     #[test]
     fn raft_survives_any_fault_schedule(text in raft(), seed in 0_u64..1_000_000) {

@@ -2,7 +2,7 @@
 
 use netsplit::kv::{Key, KvCall, Request, Response, Revision, Value};
 use netsplit::{Guarantee, NodeId, OpId, Span, Time};
-use proptest::test_runner::{Config as ProptestConfig, RngSeed};
+use proptest::test_runner::Config as ProptestConfig;
 
 use crate::fault_log::{FaultLog, Scope};
 use crate::history::{History, Moment};
@@ -204,7 +204,6 @@ pub(super) fn random_faults(faults: &[(usize, u64, u64)], crashes: &[(u32, u64, 
 pub(crate) fn seeded() -> ProptestConfig {
     ProptestConfig {
         cases: 64,
-        rng_seed: RngSeed::Fixed(1),
         failure_persistence: None,
         ..ProptestConfig::default()
     }

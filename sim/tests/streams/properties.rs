@@ -19,7 +19,6 @@ use netsplit_testbed::world::runtime::Backend;
 use proptest::prelude::*;
 
 use super::trace::{Trace, read};
-use crate::proptest_config;
 use crate::trace_util::Line;
 
 /// Every fault that can affect a stream. WHOM and OTHER are targets, FACTOR a number of two digits.
@@ -126,7 +125,7 @@ fn head() -> impl Strategy<Value = (u64, String)> {
 }
 
 proptest! {
-    #![proptest_config(proptest_config::config(100))]
+    #![proptest_config(ProptestConfig::with_cases(100))]
 
     #[test]
     fn streams_keep_guarantees_under_any_fault_schedule(

@@ -68,7 +68,6 @@ impl StoredStamps {
 mod tests {
     use netsplit::kv::Key;
     use proptest::prelude::*;
-    use proptest::test_runner::RngSeed;
 
     use super::*;
 
@@ -81,8 +80,6 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
-
         #[test]
         fn stamps_equal_those_of_a_search_through_all_that_was_stored(
             steps in prop::collection::vec((1..3_u32, 0..8_u32, 0..6_u64, prop::bool::weighted(0.2)), 0..60),

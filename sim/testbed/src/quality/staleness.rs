@@ -362,7 +362,6 @@ mod tests {
     use netsplit_checkers::append_log::LogAppend;
     use netsplit_checkers::history::Moment;
     use netsplit_checkers::service_registry::RegistryUpdate;
-    use proptest::test_runner::RngSeed;
 
     const KEY: kv::Key = kv::Key(1);
 
@@ -434,8 +433,6 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
-
         #[test]
         fn lag_lasts_until_the_last_read_of_an_older_position(
             changes in vec((0..20_u64, 0..8_u64), 0..8),
