@@ -8,7 +8,7 @@ use netsplit::{Effect, Input, NodeId, Size, Span, Time};
 use netsplit_raft::{self as raft, Raft};
 use netsplit_sim::modes::{self, SHIPPED};
 use netsplit_testbed::performance::{AckedWrite, Performance};
-use netsplit_testbed::run::{Run, Runnable, Summary, Verdict};
+use netsplit_testbed::run::{Measures, Run, RunOptions, Runnable, Summary, Verdict};
 use netsplit_testbed::scenario::{Scenario, Source};
 use netsplit_testbed::world::runtime::{Backend, Runtime};
 use netsplit_testbed::world::{Inspector, World};
@@ -74,9 +74,11 @@ fn read(text: &str) -> Box<dyn Runnable> {
 
 /// A run that passes, with its recovery phase.
 fn measured(text: &str) -> (Run, Performance) {
-    let (run, performance) = read(text).run_and_measure_performance(0, Backend::Plain);
+    let options = RunOptions::on(Backend::Plain).measuring(Measures::Performance);
+    let mut run = read(text).run_with(0, options);
+    let performance = run.performance.take();
     assert!(run.violations.is_empty(), "{:?}\n{text}", run.violations);
-    (run, performance.expect("the run is measured"))
+    (run, *performance.expect("the run is measured"))
 }
 
 /// The fault phase alone, without checks.

@@ -117,8 +117,11 @@ const SEVEN_FAULTS: &str = "
 #[test]
 fn budget_of_a_few_runs_removes_irrelevant_faults_with_any_number_of_threads() {
     let first = first_failure(SEVEN_FAULTS);
-    let shrink =
-        |threads| shrinker(threads, 50 * first.run.events).shrink_with_other_seeds(&first, |_| {});
+    let shrink = |threads| {
+        shrinker(threads, 50 * first.run.events)
+            .smallest(&first, &mut |_| {})
+            .0
+    };
     let (smallest, text) = (shrink(1), shrink(3).source().text);
     assert_eq!(smallest.source().text, text);
     assert!(first.faults_struck() > 7);

@@ -354,7 +354,7 @@ fn shrinker_goes_on_from_another_seed_with_fewer_faults() {
         let Some(first) = shrinker.first(&source, seed).expect("it can be read") else {
             return false;
         };
-        let smaller = shrinker.shrink_with_other_seeds(&first, |failure| {
+        let (smaller, _) = shrinker.smallest(&first, &mut |failure| {
             if failure.run.seed != seed || failure.run.faults.len() <= 1 {
                 is_decided.store(true, Ordering::Relaxed);
             }
@@ -387,7 +387,7 @@ fn shrinker_keeps_its_smallest_result_when_time_is_up() {
             continue;
         };
         let mut smallest = first.run.events;
-        let result = shrinker.shrink_with_other_seeds(&first, |failure| {
+        let (result, _) = shrinker.smallest(&first, &mut |failure| {
             smallest = smallest.min(failure.run.events);
         });
         assert_eq!(result.run.events, smallest, "seed {seed}");

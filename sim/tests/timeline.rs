@@ -5,7 +5,7 @@
 use netsplit::{Span, Time};
 use netsplit_report::{TimeRange, timeline};
 use netsplit_sim::Source;
-use netsplit_testbed::run::Run;
+use netsplit_testbed::run::{Measures, Run, RunOptions};
 use netsplit_testbed::world::runtime::Backend;
 use serde_json::Value;
 
@@ -232,7 +232,8 @@ fn lag_and_backlog_grow_while_a_replica_is_down() {
         assert!(at + lag.expect("it arrived") >= 2_000_000, "{at}");
     }
     let scenario = shipped_mode("raft").read(&source).expect("it is sound");
-    let (_, measured) = scenario.run_and_measure_performance(0, Backend::Plain);
+    let options = RunOptions::on(Backend::Plain).measuring(Measures::Performance);
+    let measured = scenario.run_with(0, options).performance;
     let measured = measured.expect("it is measured");
     let largest = backlog.iter().max().map(|most| *most as usize);
     assert_eq!(largest, measured.largest_backlog());

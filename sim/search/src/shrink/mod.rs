@@ -149,16 +149,7 @@ impl Shrinker<'_> {
     /// stops early where a failure needs several faults; under another seed one fault is often enough.
     ///
     /// The search for such a seed is costly. So it follows a first pass under the seed of the failure, gets half of the budget at
-    /// most, and is left out if that affords only a few runs.
-    pub fn shrink_with_other_seeds(
-        &self,
-        first: &Failure,
-        mut on_progress: impl FnMut(&Failure),
-    ) -> Failure {
-        self.smallest(first, &mut on_progress).0
-    }
-
-    /// The same, and whether the budget has ended the search.
+    /// most, and is left out if that affords only a few runs. The flag says whether the budget has ended the search.
     pub fn smallest(
         &self,
         first: &Failure,

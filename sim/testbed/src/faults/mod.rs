@@ -333,14 +333,6 @@ impl Fault {
         }
     }
 
-    /// Pairs of groups that are disconnected from each other in both directions, for bound groups.
-    pub fn disconnected_pairs(&self, groups: &[Vec<usize>]) -> Vec<(Vec<usize>, Vec<usize>)> {
-        match self.behavior().action() {
-            FaultAction::Cut(pairs) => pairs(groups),
-            _ => Vec::new(),
-        }
-    }
-
     /// Binds target names to slots, for each group. Returns none if a name matches no node now.
     pub fn bind(&self, candidates: &Candidates<'_>, draws: &mut Stream) -> Option<Vec<Vec<usize>>> {
         let (groups, behavior) = self.split();

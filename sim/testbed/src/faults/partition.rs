@@ -231,7 +231,10 @@ mod tests {
                 &mut Key::new(4, Purpose::Fault(ordinal)).stream(),
             )
             .unwrap();
-        let apart = fault.disconnected_pairs(&groups);
+        let FaultAction::Cut(pairs) = fault.behavior().action() else {
+            panic!("a partition cuts links");
+        };
+        let apart = pairs(&groups);
         let cut = |a: usize, b: usize| {
             let mut sides = apart.iter();
             sides.any(|(one, other)| one.contains(&a) && other.contains(&b))

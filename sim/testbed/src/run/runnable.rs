@@ -67,20 +67,6 @@ impl dyn Runnable + '_ {
         self.run_with(seed, RunOptions::on(backend).measuring(Measures::Service))
     }
 
-    /// The same, and measures its performance too.
-    pub fn run_and_measure_performance(
-        &self,
-        seed: u64,
-        backend: Backend,
-    ) -> (Run, Option<Performance>) {
-        let mut run = self.run_with(
-            seed,
-            RunOptions::on(backend).measuring(Measures::Performance),
-        );
-        let performance = run.performance.take().map(|boxed| *boxed);
-        (run, performance)
-    }
-
     /// Runs it on this thread without a runtime, and measures the service.
     pub fn run_inline(&self, seed: u64) -> Run {
         self.run_and_measure_service(seed, Backend::Inline)

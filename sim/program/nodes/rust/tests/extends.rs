@@ -17,7 +17,7 @@ fn file_changes_only_what_differs_from_its_base_and_shrinks_to_one_without_it() 
     let keys = format!("extends = 'store'\n{}\n", POWER_LOSS.1);
     extending(&keys).expect("run own.toml", 0, &["1 passed"]);
     let folder = extending(&(keys + "options.nodes.store.command = 'server serve no-sync'"));
-    folder.expect("shrink own.toml --out small.toml", 0, &[]);
+    folder.expect("shrink own.toml --events 300000 --out small.toml", 0, &[]);
     std::fs::remove_file(folder.0.path().join("store.toml")).expect("the base is there");
     folder.expect("replay small.toml", 1, &["linearizable"]);
     // The built-in scenario of that name takes its place.
