@@ -261,7 +261,7 @@ impl Testbed<'_> {
                 _ => format!("seeds {tried:?}"),
             };
             eprintln!(
-                "{}, {seeds}: nothing is violated, so there is no failure to shrink; one that needs `--host` cannot be shrunk",
+                "{}, {seeds}: nothing is violated, so there is no failure to shrink. Name a seed that fails without `--host`, as by `--seed 7`",
                 source.path
             );
             return Ok(Err(INVALID));
