@@ -204,7 +204,6 @@ pub(super) fn random_faults(faults: &[(usize, u64, u64)], crashes: &[(u32, u64, 
 pub(crate) fn seeded() -> ProptestConfig {
     ProptestConfig {
         cases: 64,
-        failure_persistence: None,
         ..ProptestConfig::default()
     }
 }
