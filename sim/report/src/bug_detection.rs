@@ -44,7 +44,7 @@ pub fn render(
     let mut text = format!(
         "# Bug detection: `{mode}`\n\n{} injected bug of the mode, and the number of generated scenarios (seeds {first}, {} and so on) until \
          one fails. That one is shrunk. Its *faults* leave out noise under `[network]`, such as loss and duplication, and its *nodes* \
-         include clients. Made by `{command}`, the same on every machine.\n\n{} of {} {} found{medians}.\n\n\
+         include clients. Made by `{command}`.\n\n{} of {} {} found{medians}.\n\n\
          | bug | seeds | violated | faults | nodes |\n|---|---:|---|---:|---:|\n",
         only.map_or("Every", |_| "One"),
         first + 1,

@@ -15,7 +15,7 @@ pub fn render(trial: &Trial<'_>, only: Option<&str>, bugs: &[(&str, Convictions)
     let convicted = bugs.iter().filter(|(_, it)| it.count() > 0).count();
     let mut text = format!(
         "# Convictions: `{mode}`\n\nA conviction is a generated scenario that fails with the bug and passes without it. The sweep for a bug \
-         ends after {}, or after {ENOUGH} convictions. Made by `{command}`, the same on every machine.\n\n\
+         ends after {}, or after {ENOUGH} convictions. Made by `{command}`.\n\n\
          {convicted} of {} {} convicted.\n\n\
          | bug | convictions | seeds | steps for each | most often by |\n|---|---:|---:|---:|---|\n",
         counted(events, "step"),
