@@ -82,6 +82,17 @@ fn workload_without_writes_is_unknown() {
 }
 
 #[test]
+fn workload_without_writes_is_told_to_add_a_plain_write() {
+    let text = "mode = 'sibling_quorum'
+        nodes = { managing = 4, controllers = 3 }
+        seeds = '0..1'
+        duration = '5s'
+        workload = { clients = 2, rate = '10/s', mix = { get = 1 } }";
+    let text = gap(&summary(&Source::new("reads.toml", text)), "workload");
+    assert!(text.contains("Add `put` to `mix`"), "{text}");
+}
+
+#[test]
 fn workload_that_never_succeeds_is_unknown_unless_accepted() {
     const DOWN: &str = "fault = [{ at = '0s', for = '20s', crash = 'majority' }]";
     let (code, text) = command(&scenario("raft", 3, DOWN).text, "run FILE");
