@@ -82,13 +82,15 @@ fn workload_without_writes_is_unknown() {
 }
 
 #[test]
-fn workload_without_writes_is_told_to_add_a_plain_write() {
+fn workload_of_reads_and_watches_is_unknown() {
     let text = "mode = 'sibling_quorum'
         nodes = { managing = 4, controllers = 3 }
         seeds = '0..1'
-        duration = '5s'
-        workload = { clients = 2, rate = '10/s', mix = { get = 1 } }";
-    let text = gap(&summary(&Source::new("reads.toml", text)), "workload");
+        duration = '20s'
+        workload = { clients = 2, rate = '10/s', mix = { get = 1, watch = 1 } }";
+    let summary = summary(&Source::new("reads.toml", text));
+    assert_eq!(summary.verdict, Verdict::Unknown);
+    let text = gap(&summary, "workload");
     assert!(text.contains("Add `put` to `mix`"), "{text}");
 }
 

@@ -32,6 +32,9 @@ pub struct Extras<M: Mode> {
     pub note_named_server: fn(&mut M::Options, NodeId),
     /// Names of the in-memory queues that its processes expose ([`crate::Process::queues`]).
     pub queues: &'static [&'static str],
+    /// Operations that wait for a change and make none. They have the kind [`ReadWrite`](crate::OpKind::ReadWrite), so that the
+    /// recovery phase does not wait for them, but a run does not count them as its writes.
+    pub watches: &'static [&'static str],
     /// Whether its processes compare the ids of [`crate::Input::Flushed`], so that late reports of earlier flushes do no harm.
     /// If not, no generated scenario has them.
     pub compares_flushes: bool,
@@ -92,6 +95,7 @@ impl<M: Mode> Extras<M> {
         key_of_action: None,
         note_named_server: |_, _| {},
         queues: &[],
+        watches: &[],
         compares_flushes: false,
         needed_disks: |_| Vec::new(),
         needs_disk_space: |_| true,

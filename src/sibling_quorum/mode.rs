@@ -69,6 +69,7 @@ impl Mode for SiblingQuorum {
     const EXTRAS: Extras<Self> = Extras {
         actions: request::ACTIONS,
         key_of_action: Some(request::with_key),
+        watches: &["watch"],
         compares_flushes: true,
         real_bugs: bugs::real::ALL,
         themes: generator::THEMES,

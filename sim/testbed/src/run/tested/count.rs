@@ -22,7 +22,13 @@ pub(in crate::run) fn operations<M: Mode>(
     phase_end: Time,
 ) -> Vec<OperationCount> {
     let refusal = |op| refusal(history, op);
-    count_operations(setup, (history.headers(), phase_end), &refusal)
+    let mut counts = count_operations(setup, (history.headers(), phase_end), &refusal);
+    for count in &mut counts {
+        if M::EXTRAS.watches.contains(&&*count.name) {
+            count.kind = OpKind::Read;
+        }
+    }
+    counts
 }
 
 fn count_operations(

@@ -43,9 +43,7 @@ impl Tested {
         let asked =
             Vec::from_iter((all.iter().filter(writes)).filter(|it| it.is_in_mix || it.invoked > 0));
         if asked.is_empty() {
-            // An operation of the kind `ReadWrite` may change nothing, as a watch.
-            let plain = all.iter().find(|it| it.kind == OpKind::Write);
-            let name = &plain.unwrap_or(first).name;
+            let name = &first.name;
             return Some(format!(
                 "there is no write in the whole run, so no read can be wrong. Add `{name}` to `mix`"
             ));
