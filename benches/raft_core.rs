@@ -157,5 +157,4 @@ criterion_group!(benches, proposals, reads);
 fn main() {
     parameters().into_iter().for_each(ratios);
     benches();
-    Criterion::default().configure_from_args().final_summary();
 }

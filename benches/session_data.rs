@@ -7,7 +7,7 @@
 use std::hint::black_box;
 use std::time::Duration;
 
-use criterion::{BatchSize, BenchmarkId, Criterion, Throughput, criterion_group};
+use criterion::{BatchSize, BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
 
 use crate::interleaved::{is_test, median, time};
 use crate::merkle_trees::HashedRegistrations;
@@ -177,8 +177,4 @@ fn print_times(point: &str, competitors: &mut Competitors) {
 }
 
 criterion_group!(benches, publish, digest_diff);
-
-fn main() {
-    benches();
-    Criterion::default().configure_from_args().final_summary();
-}
+criterion_main!(benches);

@@ -91,5 +91,4 @@ criterion_group!(benches, sibling_core);
 fn main() {
     ratios(if is_test() { 1 } else { TURNS });
     benches();
-    Criterion::default().configure_from_args().final_summary();
 }

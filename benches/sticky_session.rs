@@ -98,5 +98,4 @@ criterion_group!(benches, ids, routing);
 
 fn main() {
     benches();
-    Criterion::default().configure_from_args().final_summary();
 }

@@ -1,5 +1,5 @@
 # Every change: the checks, and every scenario on all of its seeds. Every night: a sweep of generated scenarios with new seeds,
-# all real servers, and a check that the reports are up to date.
+# all real servers, a build without the lock file, and a check that the reports are up to date.
 name: netsplit
 
 on:
@@ -74,6 +74,18 @@ jobs:
       - uses: Swatinem/rust-cache@v2
       - run: cargo build --release
       - run: .ci/systems --all target/release/netsplit
+
+  # A crate that depends on netsplit, and `cargo install` without `--locked`, get the newest release of each dependency.
+  newest-dependencies:
+    if: github.event_name == 'schedule'
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v5
+      - uses: dtolnay/rust-toolchain@stable
+      - run: rm Cargo.lock
+      - run: cargo check --workspace --all-targets
+      - run: cargo run --release
 
   reports:
     if: github.event_name == 'schedule'

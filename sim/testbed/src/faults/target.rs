@@ -97,7 +97,7 @@ pub fn bind(
     draws: &mut Stream,
 ) -> Option<Vec<Vec<usize>>> {
     let mut bound: Vec<Vec<usize>> = Vec::new();
-    let mut taken: Few<bool> = smallvec::from_elem(false, candidates.servers.len());
+    let mut taken = Few::from_iter(std::iter::repeat_n(false, candidates.servers.len()));
     let mut taken_without_classes = taken.clone();
     let mut has_all = false;
     for pass in 0..3 {

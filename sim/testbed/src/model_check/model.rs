@@ -131,7 +131,7 @@ impl<W: SmallWorld> Model<W> {
             used: UsedBudget {
                 crashes: 0,
                 doubles: 0,
-                requests: smallvec::from_elem(0, self.requests.len()),
+                requests: std::iter::repeat_n(0, self.requests.len()).collect(),
                 fired: Vec::new(),
             },
             memory: self.interners.memories.intern(W::Memory::default()),
