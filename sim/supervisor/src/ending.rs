@@ -1,6 +1,8 @@
-//! How a guest ended.
+//! How a guest ended, or one of its processes.
 
 use std::fmt;
+
+use crate::CommandId;
 
 /// Why a guest runs no more. Its text completes a sentence that begins with the node's name.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -62,6 +64,58 @@ impl fmt::Display for Ending {
     }
 }
 
+/// A process that a fatal signal has ended: SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGABRT, SIGSYS or SIGTRAP, from the processor or from
+/// `kill`. Its text is a sentence.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Crash {
+    /// The name of its program.
+    pub program: String,
+    /// The number of the signal.
+    pub signal: i32,
+    /// Whether it is the first process, with which the guest ends.
+    pub is_main: bool,
+    /// The command that it is or descends from. With `None` it belongs to the guest's own program.
+    pub command: Option<CommandId>,
+}
+
+impl Crash {
+    /// Whether a signal tells of an error in the program. The numbers are those of Linux.
+    pub fn is_fatal(signal: i32) -> bool {
+        matches!(signal, 4..=8 | 11 | 31)
+    }
+}
+
+impl fmt::Display for Crash {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "`{}` {}", self.program, Ending::Signal(self.signal))
+    }
+}
+
+/// A program that a process has tried to execute, and that does not exist. Its text is a sentence.
+///
+/// The guest may get by without it, as a script does that tries an optional tool. So it explains a failure that follows, above all an
+/// exit with 127, and is none by itself. A search such as `command -v` does not count.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct MissingProgram {
+    /// Its name, or its path if the process has tried only one.
+    pub name: String,
+    /// The script or binary that exists, if this is its interpreter, its dynamic loader or one of its libraries.
+    pub needed_by: Option<String>,
+    /// The command that the process is or descends from. With `None` it belongs to the guest's own program.
+    pub command: Option<CommandId>,
+}
+
+impl fmt::Display for MissingProgram {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.needed_by {
+            Some(program) => write!(f, "`{}` is missing, which `{program}` needs", self.name),
+            None => write!(f, "the program `{}` is missing", self.name),
+        }
+    }
+}
+
 struct Size(u64);
 
 impl fmt::Display for Size {
@@ -89,6 +143,7 @@ fn signal_name(number: i32) -> Option<&'static str> {
         13 => "SIGPIPE, a write to a closed pipe",
         14 => "SIGALRM",
         15 => "SIGTERM",
+        31 => "SIGSYS, a bad system call",
         _ => return None,
     })
 }

@@ -6,8 +6,8 @@ use std::net::SocketAddrV4;
 
 use crate::system::within;
 use crate::{
-    Arrival, Clock, ConnectionId, Departure, Ending, Program, Report, Start, StartError, SyncId,
-    system,
+    Arrival, Clock, ConnectionId, Crash, Departure, Ending, MissingProgram, Program, Report, Start,
+    StartError, SyncId, system,
 };
 
 /// What a guest wants after a step.
@@ -129,6 +129,22 @@ impl Guest {
     /// Takes the commands that have ended.
     pub fn take_ended_commands(&mut self) -> Vec<(CommandId, Ending)> {
         self.machine.take_ended_commands()
+    }
+
+    /// Takes the processes that a fatal signal has ended, also those that a shell or a master process has outlived.
+    pub fn take_crashes(&mut self) -> Vec<Crash> {
+        self.machine.take_crashes()
+    }
+
+    /// Takes the programs that its processes have tried to execute, and that do not exist.
+    pub fn take_missing_programs(&mut self) -> Vec<MissingProgram> {
+        self.machine.take_missing_programs()
+    }
+
+    /// Where the processes of a command wait, or with `None` those of the guest's own program. Each line is a sentence about the threads
+    /// of one process that wait alike, such as "`wget` (pid 1002) waits to read from a TCP connection to 10.1.0.2:80".
+    pub fn waits(&self, command: Option<CommandId>) -> Vec<String> {
+        self.machine.waits(command)
     }
 
     /// Tells the guest how many of the last bytes of each connection have not reached the other machine. Call it before each step:

@@ -53,6 +53,7 @@
 //! | `machine`, `process`, `objects`, `clocks` | the state of a guest |
 //! | `schedule`, `pace`, `tracee`, `stdio` | choosing a thread, and running it to its next stop |
 //! | `refusals`, `shortage`, `endless_loop` | whether a failure is the guest's, the supervisor's or the machine's |
+//! | `waits`, `missing` | where a guest hangs, and which programs it lacks |
 //! | `calls/` | the table of system calls, their handlers and their trace |
 //! | `lookup`, `overlay`, `ledger`, `mappings` | paths and files |
 //! | `disk/` | what a power loss leaves of them |
@@ -82,7 +83,7 @@ use other_system as system;
 
 pub use directory::{Directory, remove_directories_before_exit};
 pub use disk::{DiskAccess, DiskFault, FileEvent, FileState, Harm, Loss, SyncId, Unsynced};
-pub use ending::Ending;
+pub use ending::{Crash, Ending, MissingProgram};
 pub use error::StartError;
 pub use guest::{CommandId, Guest, HISTORY_FILE, Pace, SDK_FILE, Step};
 pub use network::{Arrival, ConnectionId, Departure, Hosts, Network, Segment, WINDOW_BYTES};

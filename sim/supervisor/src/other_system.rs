@@ -166,6 +166,9 @@ impl Machine {
         kill_command(&mut Self, CommandId);
         take_reports(&mut Self) -> [Vec<u8>; 2];
         take_ended_commands(&mut Self) -> Vec<(CommandId, Ending)>;
+        take_crashes(&mut Self) -> Vec<crate::Crash>;
+        take_missing_programs(&mut Self) -> Vec<crate::MissingProgram>;
+        waits(&Self, Option<CommandId>) -> Vec<String>;
         acknowledge(&mut Self, &dyn Fn(ConnectionId) -> usize);
         kill_all(&mut Self);
         step(&mut Self, Clock) -> Option<u64>;

@@ -7,8 +7,8 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 use std::rc::Rc;
 
 use netsplit_supervisor::{
-    Arrival, Clock, CommandId, ConnectionId, Departure, Directory, DiskAccess, Ending, Guest,
-    Network, Pace, Program, Report, Segment, Start, SyncId,
+    Arrival, Clock, CommandId, ConnectionId, Crash, Departure, Directory, DiskAccess, Ending,
+    Guest, MissingProgram, Network, Pace, Program, Report, Segment, Start, SyncId,
 };
 
 use super::recording::{Real, Recorded, Recordings};
@@ -52,6 +52,11 @@ pub(super) struct Stepped {
     pub(super) departures: Vec<Departure>,
     pub(super) accesses: Vec<DiskAccess>,
     pub(super) ended_commands: Vec<(CommandId, Ending)>,
+    /// The processes that a fatal signal has ended, also behind a shell or a master process that goes on.
+    pub(super) crashes: Vec<Crash>,
+    /// The programs that a process has tried to execute, and that do not exist. One may come some steps before the exit that it
+    /// causes, and the guest may get by without it.
+    pub(super) missing_programs: Vec<MissingProgram>,
     pub(super) ending: Option<Ending>,
     pub(super) is_interrupted: bool,
 }
@@ -92,6 +97,8 @@ fn step(real: &mut Real, turn: &Turn) -> Option<Stepped> {
         departures: guest.take_departures(),
         accesses: real.directory.take_accesses(),
         ended_commands: guest.take_ended_commands(),
+        crashes: guest.take_crashes(),
+        missing_programs: guest.take_missing_programs(),
         ending: guest.ended().cloned(),
         is_interrupted: !guest.is_repeatable(),
     };
@@ -210,6 +217,14 @@ impl Node {
     pub(super) fn listening_ports(&self) -> Vec<u16> {
         self.call((), |real, ()| {
             real.guest.iter().flat_map(Guest::listening_ports).collect()
+        })
+    }
+
+    /// Where the processes of a command wait, or with `None` those of the server. Each line is a sentence.
+    pub(super) fn waits(&self, command: Option<CommandId>) -> Vec<String> {
+        self.call(command, |real, command| {
+            let guests = real.guest.iter();
+            guests.flat_map(|guest| guest.waits(*command)).collect()
         })
     }
 

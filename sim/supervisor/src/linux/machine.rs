@@ -19,6 +19,7 @@ use super::failure::{Failure, Result};
 use super::launch::{self, Invocation};
 use super::ledger::DISK_BYTES;
 use super::mappings::Backings;
+use super::missing::Missing;
 use super::net::{SERVER_USER, system_files};
 use super::objects::{Device, Kind, Objects, STDIN};
 use super::overlay::Overlay;
@@ -31,8 +32,8 @@ use super::stdio::{DirectStdin, Output, Wiring};
 use super::templates::{self, Shim};
 use super::tracee::Tracee;
 use crate::{
-    Arrival, Clock, CommandId, ConnectionId, Departure, Directory, Ending, Limits, Pace, Report,
-    Start, StartError,
+    Arrival, Clock, CommandId, ConnectionId, Crash, Departure, Directory, Ending, Limits, Pace,
+    Report, Start, StartError,
 };
 
 /// A guest. A clone shares the real processes; [`frozen`](super::frozen) makes a copy of it.
@@ -58,6 +59,9 @@ pub(crate) struct Machine {
     pub(super) first_id: Id,
     /// The further processes that the caller has started, each with its end once that has come.
     pub(super) commands: BTreeMap<Id, Option<Ending>>,
+    /// The crashes that the caller has not taken.
+    pub(super) crashes: Vec<Crash>,
+    pub(super) missing: Missing,
     pub(super) processor: Processor,
     pub(super) flusher: Flusher,
     pub(super) objects: Objects,
@@ -199,6 +203,8 @@ impl Machine {
             next_id: first_id + 1,
             first_id,
             commands: BTreeMap::new(),
+            crashes: Vec::new(),
+            missing: Missing::default(),
             processor: Processor::default(),
             flusher: Flusher::default(),
             objects: Objects::default(),
@@ -261,6 +267,7 @@ impl Machine {
         );
         (self.next_id, self.current) = (id + 1, (self.processes.len() - 1, 0));
         self.commands.insert(id, None);
+        self.process_mut().command = Some(id);
         self.open(Kind::Device(Device::Null), libc::O_RDONLY)?;
         self.open(Kind::Output(1), libc::O_WRONLY)?;
         self.open(Kind::Output(1), libc::O_WRONLY)?;
@@ -296,6 +303,10 @@ impl Machine {
         ended
             .filter_map(|(id, ending)| Some((id, ending?)))
             .collect()
+    }
+
+    pub(crate) fn take_crashes(&mut self) -> Vec<Crash> {
+        std::mem::take(&mut self.crashes)
     }
 
     pub(crate) fn set_pace(&mut self, pace: Pace) {
@@ -363,6 +374,7 @@ impl Machine {
         let mut result = self.run_until_all_wait();
         if self.stops != stops || self.ending.is_some() || !self.is_repeatable || result.is_err() {
             result = self.collect_output().and(result);
+            self.read_complaints();
         }
         let next = result.unwrap_or_else(|failure: Failure| {
             self.is_repeatable = false;
@@ -387,6 +399,7 @@ impl Machine {
     }
 
     pub(crate) fn take_stderr(&mut self) -> Vec<u8> {
+        self.missing.searched_bytes = 0;
         std::mem::take(&mut self.outputs[1].bytes)
     }
 

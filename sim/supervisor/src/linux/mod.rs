@@ -19,6 +19,7 @@ mod ledger;
 mod lookup;
 mod machine;
 mod mappings;
+mod missing;
 mod net;
 mod objects;
 mod outside;
@@ -33,6 +34,7 @@ mod stdio;
 mod templates;
 mod tracee;
 mod visits;
+mod waits;
 mod x86_64;
 
 pub(crate) use calls::table_of_calls;

@@ -7,12 +7,13 @@ use std::path::PathBuf;
 use super::clocks::{Deadline, Timer};
 use super::failure::Result;
 use super::ids::Ids;
+use super::missing::Search;
 use super::objects::ObjectId;
 use super::random::Random;
 use super::stdio::Wiring;
 use super::tracee::Tracee;
 use super::x86_64::{Registers, SignalInfo, Vectors};
-use crate::SyncId;
+use crate::{CommandId, SyncId};
 
 /// The id of a process or thread, as the guest sees it.
 pub(crate) type Id = i32;
@@ -30,6 +31,10 @@ pub(crate) struct Process {
     pub(crate) id: Id,
     pub(crate) parent: Id,
     pub(crate) group: Id,
+    /// The command of the caller that it is, or descends from.
+    pub(crate) command: Option<CommandId>,
+    /// The program that it has last looked for in vain.
+    pub(crate) search: Option<Search>,
     pub(crate) ids: Ids,
     pub(crate) tracee: Tracee,
     pub(crate) threads: Vec<Thread>,
@@ -225,6 +230,8 @@ impl Process {
             id,
             parent: INIT,
             group: id,
+            command: None,
+            search: None,
             ids: Ids::of(owner),
             stops: 0,
             tracee,

@@ -38,6 +38,7 @@ pub(crate) fn run(arguments: &[String]) -> Result {
             threads();
             print!("{}", fs::read_to_string("/proc/self/maps")?);
         }
+        ["hang"] => crate::services::hang()?,
         ["threads"] => threads(),
         ["handlers"] => handlers(),
         ["entropy"] => entropy()?,

@@ -6,10 +6,14 @@
 )]
 
 use std::fs::{self, File};
-use std::io::Write;
+use std::io::{Read, Write};
+use std::net::{TcpListener, TcpStream};
+use std::os::fd::AsFd;
 use std::os::unix::fs::FileExt;
+use std::thread;
 use std::time::Duration;
 
+use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use nix::sys::inotify::{AddWatchFlags, InitFlags, Inotify};
 use nix::sys::memfd::{MFdFlags, memfd_create};
 use nix::sys::prctl::set_pdeathsig;
@@ -42,7 +46,7 @@ pub(crate) fn run(behaviour: &str) -> Result {
         ),
         "orphan" => {
             set_pdeathsig(Signal::SIGKILL)?;
-            std::thread::sleep(Duration::from_secs(10));
+            thread::sleep(Duration::from_secs(10));
             println!("outlived its parent");
         }
         _ => return Err("unknown behaviour".into()),
@@ -72,4 +76,22 @@ fn watch() -> Result {
         other.read_events()?.len() + other.read_events()?.len()
     );
     Ok(())
+}
+
+/// Lets each of its threads wait for ever, in another way.
+pub(crate) fn hang() -> Result {
+    let [_served, accepting, polled] =
+        [80, 81, 82].map(|port| TcpListener::bind(("0.0.0.0", port)));
+    let (accepting, polled, (pipe, _writer)) = (accepting?, polled?, std::io::pipe()?);
+    for _ in 0..3 {
+        thread::spawn(thread::park);
+    }
+    thread::spawn(move || accepting.accept());
+    thread::spawn(|| TcpStream::connect("10.1.0.2:80"));
+    thread::spawn(move || {
+        let watched = [pipe.as_fd(), polled.as_fd()];
+        let mut watched = watched.map(|descriptor| PollFd::new(descriptor, PollFlags::POLLIN));
+        poll(&mut watched, PollTimeout::NONE)
+    });
+    Ok(TcpStream::connect("127.0.0.1:80")?.read_exact(&mut [0])?)
 }

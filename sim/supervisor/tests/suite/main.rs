@@ -5,6 +5,8 @@ mod calls;
 #[cfg(supervised)]
 mod confinement;
 #[cfg(supervised)]
+mod diagnosis;
+#[cfg(supervised)]
 mod disk;
 #[cfg(supervised)]
 mod errors;

@@ -42,8 +42,13 @@ pub(super) fn memory_copy(path: &Path, original: &mut File) -> Result<File> {
 impl Machine {
     pub(super) fn execute(&mut self, path: u64, arguments: u64, environment: u64) -> Answer {
         let given = self.tracee().read_path(path)?;
-        let outcome = self.execute_at(path, arguments, environment, true)?;
+        let outcome = self.execute_at(path, arguments, environment, true);
+        if matches!(outcome, Err(Failure::Errno(Errno::ENOENT))) {
+            self.on_vain_execution(&given);
+        }
+        let outcome = outcome?;
         if matches!(outcome, Outcome::Continue) {
+            self.on_execution(&given);
             self.process_mut().name = given.file_name().unwrap_or_default().into();
         }
         Ok(outcome)

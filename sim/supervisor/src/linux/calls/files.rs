@@ -142,8 +142,14 @@ impl Machine {
             return self.refuse_as("open with O_TMPFILE", Errno::EOPNOTSUPP);
         }
         let is_exclusive = is_set(libc::O_CREAT | libc::O_EXCL);
-        let found = self.look_up(base, address, !is_exclusive && !is_set(libc::O_NOFOLLOW))?;
+        let given = self.tracee().read_path(address)?;
+        let found = self.resolve(base, &given, !is_exclusive && !is_set(libc::O_NOFOLLOW))?;
         let writes = flags & libc::O_ACCMODE != libc::O_RDONLY || is_set(libc::O_TRUNC);
+        if !writes {
+            // The path as it was given: a library is usually a link to a file with a longer name.
+            let exists = !matches!(found.entry, Entry::Free);
+            self.on_opening(&given, exists);
+        }
         let kind = match &found.entry {
             Entry::Free if !is_set(libc::O_CREAT) => return fail(Errno::ENOENT),
             Entry::Free if self.path_ends_with(address, b"/")? => return fail(Errno::EISDIR),

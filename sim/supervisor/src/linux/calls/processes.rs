@@ -8,16 +8,20 @@ use nix::libc;
 use super::signals::{IGNORE, action};
 use super::system::USAGE_SIZE;
 use super::{Answer, DONE, Outcome, Owner, Request, UNSUPPORTED, has, value};
-use crate::Ending;
 use crate::linux::Machine;
 use crate::linux::clocks::Deadline;
 use crate::linux::failure::{Result, fail};
+use crate::linux::missing::Search;
 use crate::linux::process::{Exit, Id, Pending, Process, Reason, Thread, Zombie, all_threads};
 use crate::linux::tracee::bytes_of;
+use crate::linux::waits::plain_name;
+use crate::{Crash, Ending};
 
 /// Beyond these, `clone` fails with `EAGAIN`. PostgreSQL has a process for each of its 100 connections, and some more.
 const MOST_PROCESSES: usize = 256;
 const MOST_THREADS: usize = 10_000;
+/// So many crashes wait for the caller.
+const MOST_CRASHES: usize = 256;
 
 impl Zombie {
     /// The `siginfo_t` of its SIGCHLD.
@@ -137,8 +141,10 @@ impl Machine {
 
     fn fork(&mut self, thread: Thread, shares_memory: bool) -> Result<&Process> {
         self.stop_direct_stdin()?;
+        let search = self.process_mut().search.take().and_then(Search::inherited);
         let parent = self.process();
         let child = Process {
+            search,
             id: thread.id,
             parent: parent.id,
             tracee: parent.fork_tracee(shares_memory)?,
@@ -177,9 +183,27 @@ impl Machine {
         Ok(Outcome::Gone)
     }
 
+    /// Notes what the end of the current process tells the caller: that it has crashed, or that it lacks a program.
+    fn note_end(&mut self, exit: Exit) {
+        let process = &mut self.processes[self.current.0];
+        self.missing.on_exit(process, exit);
+        if let Exit::Signal(signal) = exit
+            && Crash::is_fatal(signal)
+            && self.crashes.len() < MOST_CRASHES
+        {
+            self.crashes.push(Crash {
+                program: plain_name(&process.name),
+                signal,
+                is_main: process.id == self.first_id,
+                command: process.command,
+            });
+        }
+    }
+
     /// Ends the current process. The guest ends with its first one.
     pub(in crate::linux) fn end_process(&mut self, exit: Exit) -> Answer {
         self.release_robust_futexes(..);
+        self.note_end(exit);
         let Process {
             id,
             parent,

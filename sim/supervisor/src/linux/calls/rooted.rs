@@ -156,7 +156,7 @@ impl Machine {
     }
 
     /// The first bytes of a file.
-    pub(super) fn head_of(&self, path: &Path, is_own: bool) -> Result<Vec<u8>> {
+    pub(in crate::linux) fn head_of(&self, path: &Path, is_own: bool) -> Result<Vec<u8>> {
         let mut head = vec![0; 256];
         let length = File::open(self.overlay.locate(path, is_own))?.read_at(&mut head, 0)?;
         head.truncate(length);

@@ -125,7 +125,10 @@ impl Machine {
             false => &path,
         };
         let follows = !has(flags, libc::AT_SYMLINK_NOFOLLOW);
-        let found = self.resolve(base, path, follows)?;
+        let found = self.resolve(base, path, follows);
+        let exists = (found.as_ref()).is_ok_and(|found| !matches!(found.entry, Entry::Free));
+        self.on_lookup(path, exists);
+        let found = found?;
         let status = self.status_of(&found)?;
         match found.entry {
             Entry::Special(Special::Object(_)) if !follows => {

@@ -16,6 +16,9 @@ use crate::linux::failure::{Failure, Result, fail};
 use crate::linux::objects::{Device, Kind, ObjectId, READABLE};
 use crate::linux::process::Reason;
 
+/// So much of a write is searched for the complaint of a shell that a program is missing.
+const LONGEST_COMPLAINT: usize = 1024;
+
 /// The places in the guest's memory that a call reads or fills, as addresses and lengths.
 pub(super) type Buffers = [[u64; 2]];
 
@@ -328,6 +331,11 @@ impl Machine {
 
     pub(super) fn write(&mut self, number: u64, buffers: &Buffers, manner: Manner) -> Answer {
         let id = self.accessible(number, libc::O_RDONLY, manner)?;
+        // Only a stderr that is redirected comes here.
+        if number == 2 && self.process().search.is_some() {
+            let bytes = self.gather(buffers, 0, LONGEST_COMPLAINT)?;
+            self.missing.read_complaints(&bytes);
+        }
         let object = self.objects.get(id)?;
         match object.kind {
             Kind::Socket(_) => {

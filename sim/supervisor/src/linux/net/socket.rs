@@ -23,6 +23,8 @@ pub(crate) struct Socket {
     pub(crate) remote: Address,
     pub(crate) state: State,
     pub(crate) peer: Peer,
+    /// Whether its peer has opened the connection.
+    pub(crate) is_accepted: bool,
     /// What the guest has set, by level and name.
     pub(crate) options: BTreeMap<(i32, i32), Vec<u8>>,
     /// The error that the next call reports.

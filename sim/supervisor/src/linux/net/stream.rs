@@ -61,6 +61,7 @@ impl Sockets {
             remote: from.clone(),
             state: State::Open,
             peer,
+            is_accepted: true,
             options: model.options.clone(),
             quiet_since: now,
             ..Socket::new(model.family, model.kind)
