@@ -3,12 +3,15 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use netsplit_histories::InputLimit;
 use netsplit_testbed::Source;
 use netsplit_testbed::scenario::ScenarioError;
 use serde_norway::{Mapping, Value};
 
+use super::inputs::{InputKind, Used, relative};
+use super::service::is_passed_over;
 use super::variables::{Lookup, interpolate, read_file};
 
 /// A longer chain of `extends` is taken for a circle.
@@ -23,6 +26,8 @@ pub(super) struct File {
     pub(super) top: Value,
     /// Those of `.env`.
     variables: BTreeMap<String, String>,
+    /// What it has taken from variables and other files. The files that it extends add to the same.
+    pub(super) used: Arc<Used>,
 }
 
 /// Reads a file that another names. `missing` makes the error if there is none.
@@ -107,13 +112,14 @@ impl File {
             })?;
             read_variables(&file, &of_shell, &mut variables)?;
         }
-        File::parse(source, folder, variables)
+        File::parse(source, folder, variables, Arc::default())
     }
 
     fn parse(
         source: Source,
         folder: PathBuf,
         variables: BTreeMap<String, String>,
+        used: Arc<Used>,
     ) -> Result<File, ScenarioError> {
         let invalid = |error: serde_norway::Error| {
             let at = error.location().map(|place| place.index()..place.index());
@@ -131,13 +137,37 @@ impl File {
             folder,
             top: Value::Null,
             variables,
+            used,
         };
+        file.note_file(InputKind::ComposeFile, &file.source);
         file.replace_variables(&mut top, &mut Vec::new())?;
         Ok(File { top, ..file })
     }
 
-    pub(super) fn variable(&self, name: &str) -> Option<String> {
+    /// Notes a file on which runs depend.
+    pub(super) fn note_file(&self, kind: InputKind, source: &Source) {
+        let path = Path::new(&source.path);
+        let name = relative(path, &self.folder).filter(|_| kind == InputKind::EnvFile);
+        let name =
+            name.unwrap_or_else(|| format!("./{}", path.file_name().unwrap_or_default().display()));
+        self.used.add(kind, name, &source.text);
+    }
+
+    fn value_of(&self, name: &str) -> Option<String> {
         of_shell(name).or_else(|| self.variables.get(name).cloned())
+    }
+
+    /// The value of a variable on which runs depend.
+    pub(super) fn variable(&self, name: &str) -> Option<String> {
+        let value = self.value_of(name)?;
+        // Many files mount `${PWD}/data`, and the project is the same in another folder.
+        let portable = relative(Path::new(&value), &self.folder);
+        (self.used).add(
+            InputKind::Variable,
+            name.to_owned(),
+            portable.as_ref().unwrap_or(&value),
+        );
+        Some(value)
     }
 
     fn replace_variables(
@@ -147,7 +177,16 @@ impl File {
     ) -> Result<(), ScenarioError> {
         match value {
             Value::String(text) => {
-                let replaced = interpolate(text, &|name| self.variable(name));
+                // An anchor counts where it is used.
+                let has_effect = match &path[..] {
+                    [top, _, key, ..] if top == "services" => !is_passed_over(key),
+                    [top, ..] => !top.starts_with("x-"),
+                    [] => true,
+                };
+                let replaced = interpolate(text, &|name| match has_effect {
+                    true => self.variable(name),
+                    false => self.value_of(name),
+                });
                 *text = replaced.map_err(|help| {
                     self.invalid(&Vec::from_iter(path.iter().map(String::as_str)), help)
                 })?;
@@ -243,6 +282,7 @@ impl File {
                     read_text(&path, invalid)?,
                     self.folder.clone(),
                     self.variables.clone(),
+                    self.used.clone(),
                 )?
                 .extended(service, left)?,
                 None => self.extended(service, left)?,

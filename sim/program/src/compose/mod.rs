@@ -1,6 +1,8 @@
-//! Compose files, by the Compose specification. `file` has the YAML, `variables` the interpolation, and `service` each key.
+//! Compose files, by the Compose specification. `file` has the YAML, `variables` the interpolation, `service` each key, and
+//! `inputs` the hashes of all that a run depends on.
 
 mod file;
+pub(crate) mod inputs;
 mod service;
 mod variables;
 

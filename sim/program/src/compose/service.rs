@@ -8,6 +8,8 @@ use serde::de::DeserializeOwned;
 use serde_norway::Value;
 
 use super::file::{File, read_text, read_variables, text_of};
+use super::inputs::InputKind;
+use crate::container::health::{HealthSettings, nanoseconds};
 use crate::container::service::{Condition, Mount, Restart, Service, signal_number};
 use crate::templates::split;
 
@@ -15,10 +17,15 @@ use crate::templates::split;
 const PASSED_OVER: &str = "annotations attach blkio_config cap_add cap_drop cgroup cgroup_parent cpu_count cpu_percent cpu_period \
     cpu_quota cpu_rt_period cpu_rt_runtime cpu_shares cpus cpuset develop dns dns_opt dns_search domainname expose group_add init isolation \
     label_file labels logging mac_address mem_limit mem_reservation mem_swappiness memswap_limit oom_kill_disable oom_score_adj pids_limit \
-    platform ports privileged profiles pull_policy read_only runtime security_opt shm_size stdin_open stop_grace_period storage_opt sysctls \
+    platform ports privileged pull_policy read_only runtime security_opt shm_size stdin_open stop_grace_period storage_opt sysctls \
     tty ulimits userns_mode";
 
 const MOST_REPLICAS: u32 = 250;
+
+/// Whether a key of a service has no effect on a run.
+pub(super) fn is_passed_over(key: &str) -> bool {
+    key.starts_with("x-") || PASSED_OVER.split_whitespace().any(|known| known == key)
+}
 
 /// The items of a list, or else the value by itself.
 fn listed(value: &Value) -> &[Value] {
@@ -110,7 +117,10 @@ impl Reader<'_> {
                     .depends_on
                     .extend(linked.map(|name| (name.to_owned(), Condition::Started)));
             }
-            "healthcheck" => service.health = self.health()?,
+            "healthcheck" => {
+                (service.health, service.health_settings) =
+                    (self.health()?, self.health_settings()?);
+            }
             "restart" => service.restart = self.restart(value)?,
             "scale" => service.replicas = self.replicas(value)?,
             "deploy" => {
@@ -130,8 +140,9 @@ impl Reader<'_> {
                     })?);
             }
             "network_mode" if *value == "bridge" => {}
-            key if key.starts_with("x-")
-                || PASSED_OVER.split_whitespace().any(|known| known == key) => {}
+            // The project reads it.
+            "profiles" => {}
+            key if is_passed_over(key) => {}
             _ => {
                 let help = "remove it: each service is a machine of its own, with its own address, processes and disk";
                 return Err(self.file.refuse(&self.path, help));
@@ -175,6 +186,7 @@ impl Reader<'_> {
                 .join(self.text(item.get("path").unwrap_or(item))?);
             if path.exists() || item["required"] != false {
                 let source = read_text(&path, |why| self.invalid(why))?;
+                self.file.note_file(InputKind::EnvFile, &source);
                 read_variables(
                     &source,
                     &|name| self.file.variable(name),
@@ -354,6 +366,24 @@ impl Reader<'_> {
             spec::HealthcheckTest::Single(line) => vec!["CMD-SHELL".to_owned(), line],
             spec::HealthcheckTest::Multiple(words) => words,
         }))
+    }
+
+    fn health_settings(&self) -> Result<HealthSettings, ScenarioError> {
+        let setting = |key: &str, read: fn(&str) -> Option<i64>, help: &str| match &self.value[key]
+        {
+            Value::Null => Ok(0),
+            value => text_of(value)
+                .and_then(|text| read(&text))
+                .ok_or_else(|| self.file.invalid(&[&self.path[..], &[key]].concat(), help)),
+        };
+        let span = |key| setting(key, nanoseconds, "write a duration such as 10s or 1m30s");
+        let count = |text: &str| text.parse::<u32>().ok().map(i64::from);
+        Ok(HealthSettings {
+            timeout: span("timeout")?,
+            interval: span("interval")?,
+            retries: setting("retries", count, "write a whole number")?,
+            start_period: span("start_period")?,
+        })
     }
 
     fn restart(&self, value: &Value) -> Result<Restart, ScenarioError> {

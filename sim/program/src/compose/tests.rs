@@ -73,3 +73,68 @@ fn what_cannot_be_simulated_is_refused_by_its_key_and_line() {
         assert_eq!((error.to_string(), error.line()), (expected.to_owned(), 7));
     }
 }
+
+#[test]
+fn health_check_has_its_times_or_is_refused_at_the_wrong_one() {
+    let text = |settings: &str| {
+        format!("services:\n  a:\n    image: x\n    healthcheck:\n      {settings}\n")
+    };
+    let settings = read(&text("{timeout: 1m30s, retries: '${TAG}'}"))
+        .unwrap()
+        .services[0]
+        .health_settings;
+    assert_eq!(
+        (settings.timeout, settings.retries, settings.interval),
+        (90_000_000_000, 7, 0)
+    );
+    let error = read(&text("interval: soon")).err().unwrap();
+    assert_eq!(
+        (&*error.to_string(), error.line()),
+        ("invalid value of `services.a.healthcheck.interval`", 5)
+    );
+}
+
+#[test]
+fn inputs_name_what_has_changed_and_nothing_else() {
+    let compose = "services:\n  a:\n    image: x\n    ports: ['${PORT}']\n    command: ${WORD}\n    environment: [PASSED]\n    \
+        env_file: own.env\n    volumes: ['./tests:/tests', '${HERE}/a.conf:/a.conf']\n  b: {image: x, volumes: ['.:/app']}";
+    let inputs = |changed: (&str, &str)| {
+        let folder = tempfile::tempdir().unwrap();
+        let folder = folder.path().canonicalize().unwrap();
+        fs::create_dir(folder.join("tests")).unwrap();
+        let variables = format!("HERE={}\nPORT=1\nWORD=a\nPASSED=b\n", folder.display());
+        let files = [
+            ("compose.yaml", compose),
+            (".env", &variables),
+            ("own.env", "A=1"),
+            ("tests/t", "1"),
+            ("a.conf", "1"),
+            ("r.jsonl", ""),
+        ];
+        for (name, text) in files {
+            let more = if name == changed.0 { changed.1 } else { "" };
+            fs::write(folder.join(name), format!("{text}{more}")).unwrap();
+        }
+        let project = Project::read(&folder.join("compose.yaml"), |why| panic!("{why}")).unwrap();
+        // The mount of the whole folder has this.
+        fs::remove_file(folder.join(".env")).unwrap();
+        project.inputs()
+    };
+    let first = inputs(("", ""));
+    for (changed, expected) in [
+        ((".env", "PORT=2\nUNUSED=3"), ""),
+        (("r.jsonl", "{}"), ""),
+        ((".env", "WORD=c"), "variable WORD"),
+        ((".env", "PASSED="), "variable PASSED"),
+        (("own.env", "2"), "env file ./own.env, mount ."),
+        (("tests/t", "2"), "mount ., mount ./tests"),
+        (("a.conf", "2"), "mount ., mount ./a.conf"),
+    ] {
+        let other = inputs(changed);
+        let differing = first
+            .iter()
+            .filter(|(key, hash)| other.get(key) != Some(hash));
+        let names = Vec::from_iter(differing.map(|((kind, name), _)| format!("{kind} {name}")));
+        assert_eq!(names.join(", "), expected);
+    }
+}

@@ -12,6 +12,7 @@ use serde::Deserialize;
 use sha2::{Digest, Sha256};
 
 use super::archive::{Archive, Listed};
+use super::health::HealthSettings;
 use super::layers::{Unpacker, hex};
 
 /// The folder beside a scenario that has archives and layouts, and the variable that names further ones.
@@ -48,6 +49,8 @@ pub(crate) struct Config {
 #[serde(rename_all = "PascalCase")]
 pub(super) struct Healthcheck {
     pub(super) test: Option<Vec<String>>,
+    #[serde(flatten)]
+    pub(super) settings: HealthSettings,
 }
 
 #[derive(Deserialize)]

@@ -5,9 +5,11 @@
 //! | `service` | what a compose file or a class says of a container |
 //! | `image` | from a name to an unpacked image with its configuration |
 //! | `archive`, `layers` | the files of an image, and its layers in the cache |
+//! | `health` | the times of a health check |
 //! | `users` | the image's users and groups |
 
 mod archive;
+pub(crate) mod health;
 pub(crate) mod image;
 mod layers;
 pub(crate) mod service;
@@ -20,6 +22,7 @@ use std::{fs, io};
 
 use netsplit_supervisor::{Directory, Program, Root, RootedCommand, StartError};
 
+use self::health::HealthTimes;
 use self::image::Image;
 use self::service::{Service, signal_number};
 use crate::host::programs::Command;
@@ -46,6 +49,8 @@ pub(crate) struct Container {
     pub(crate) start: RootedCommand,
     /// The command of its health check; empty without one.
     pub(crate) health: Vec<String>,
+    /// Its `timeout`, `interval`, `retries` and `start_period`.
+    pub(crate) health_times: HealthTimes,
     pub(crate) stop_signal: Option<u8>,
 }
 
@@ -149,6 +154,21 @@ impl Files {
     }
 }
 
+/// The command of the health check, which is empty without one, and its times.
+fn health_check(image: &Image, service: &Service) -> (Vec<String>, HealthTimes) {
+    let of_image = image.config.healthcheck.as_ref();
+    let test = (service.health.as_ref()).or(of_image.and_then(|check| check.test.as_ref()));
+    let words = match test.map_or(&[][..], Vec::as_slice) {
+        [kind, words @ ..] if kind == "CMD" => words.to_vec(),
+        [kind, words @ ..] if kind == "CMD-SHELL" => {
+            vec!["/bin/sh".to_owned(), "-c".to_owned(), words.join(" ")]
+        }
+        _ => Vec::new(),
+    };
+    let settings = of_image.map(|check| check.settings).unwrap_or_default();
+    (words, HealthTimes::of(service.health_settings, settings))
+}
+
 impl Container {
     /// `variables` come after those of the image and of the service. The error says what is wrong.
     pub(crate) fn new(
@@ -189,17 +209,7 @@ impl Container {
             .as_ref()
             .or(config.cmd.as_ref().filter(|_| service.entrypoint.is_none()));
         let entrypoint = service.entrypoint.as_ref().or(config.entrypoint.as_ref());
-        let check = service.health.as_ref().or(config
-            .healthcheck
-            .as_ref()
-            .and_then(|check| check.test.as_ref()));
-        let health = match check.map_or(&[][..], Vec::as_slice) {
-            [kind, words @ ..] if kind == "CMD" => words.to_vec(),
-            [kind, words @ ..] if kind == "CMD-SHELL" => {
-                vec!["/bin/sh".to_owned(), "-c".to_owned(), words.join(" ")]
-            }
-            _ => Vec::new(),
-        };
+        let (health, health_times) = health_check(image, service);
         let of_image = config.stop_signal.as_deref().and_then(signal_number);
         Ok(Container {
             start: RootedCommand {
@@ -218,6 +228,7 @@ impl Container {
             },
             files,
             health,
+            health_times,
             stop_signal: service.stop_signal.or(of_image),
         })
     }

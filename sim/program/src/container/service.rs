@@ -6,6 +6,8 @@ use std::path::PathBuf;
 
 use netsplit_format::words::SIGNALS;
 
+use super::health::HealthSettings;
+
 /// A service of a compose file. What it leaves out is the image's.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Service {
@@ -29,6 +31,7 @@ pub(crate) struct Service {
     pub(crate) depends_on: Vec<(String, Condition)>,
     /// As an image has it: `CMD`, `CMD-SHELL` or `NONE`, and then the words.
     pub(crate) health: Option<Vec<String>>,
+    pub(crate) health_settings: HealthSettings,
     pub(crate) restart: Restart,
     pub(crate) stop_signal: Option<u8>,
     pub(crate) replicas: u32,
