@@ -24,7 +24,7 @@ fn gap(summary: &Summary, name: &str) -> String {
     assert_eq!(summary.first_failing, None);
     let named = Vec::from_iter(summary.gaps.iter().filter(|it| it.name == name));
     assert_eq!(named.len(), 1, "{:?}", summary.gaps);
-    assert_eq!(summary.verdict == Verdict::Unknown, named[0].is_essential);
+    assert_eq!(summary.verdict, Verdict::Unknown);
     named[0].text.clone()
 }
 

@@ -28,7 +28,7 @@ use std::sync::Arc;
 
 use crate::kv::Key;
 use crate::process::{Outcome, Protocol};
-use crate::{NodeId, OpId, Time};
+use crate::{NegativeControl, NodeId, OpId, Time};
 
 type Check<P> = dyn Fn(&ClientHistory<'_, P>) -> Judgement + Send + Sync;
 type ReadAt<P> = dyn Fn(Key, NodeId) -> Option<<P as Protocol>::Request> + Send + Sync;
@@ -41,6 +41,7 @@ pub struct CustomGuarantee<P: Protocol> {
     check: Arc<Check<P>>,
     is_eventual: bool,
     is_essential: bool,
+    controls: &'static [NegativeControl],
     read_at: Option<Arc<ReadAt<P>>>,
 }
 
@@ -61,6 +62,7 @@ impl<P: Protocol> CustomGuarantee<P> {
             check: Arc::new(check),
             is_eventual: false,
             is_essential: false,
+            controls: &[],
             read_at: None,
         }
     }
@@ -91,6 +93,18 @@ impl<P: Protocol> CustomGuarantee<P> {
     pub fn essential(mut self) -> CustomGuarantee<P> {
         self.is_essential = true;
         self
+    }
+
+    /// Says which controls violate it. A sweep is unknown if the checker does not convict each of them.
+    #[must_use]
+    pub fn convicting(mut self, controls: &'static [NegativeControl]) -> CustomGuarantee<P> {
+        self.controls = controls;
+        self
+    }
+
+    /// The controls that it must convict.
+    pub fn controls(&self) -> &'static [NegativeControl] {
+        self.controls
     }
 
     /// Adds a final read of every key at every server that has to recover ([`Cluster::is_sound`](crate::Cluster::is_sound)).

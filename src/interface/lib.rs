@@ -17,6 +17,7 @@ pub mod kv;
 pub mod kv_protocol;
 pub mod lossy_queue;
 pub mod mode;
+mod negative_control;
 pub mod outbox;
 #[doc(hidden)]
 pub mod plural;
@@ -51,6 +52,7 @@ pub use mode::{
     LimitView, LogCall, LogOp, LogView, Mode, NodeClass, OpArgs, OpKind, Operation, PresenceCall,
     PresenceView, ReadFrom, RegistryCall, RegistryView, ServerFault, View,
 };
+pub use negative_control::NegativeControl;
 pub use outbox::{Effect, Outbox};
 pub use process::{
     CloseReason, Config, Damage, DiskError, Input, Kinds, Never, Outcome, Process, Protocol, Role,

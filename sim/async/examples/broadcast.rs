@@ -166,7 +166,7 @@ mod tests {
     #[test]
     fn scenarios_end_as_expected() {
         for scenario in scenarios() {
-            netsplit_sim::assert_scenario_strict(&[&Async::new(Broadcast)], &scenario);
+            netsplit_sim::assert_scenario(&[&Async::new(Broadcast)], &scenario);
         }
     }
 }

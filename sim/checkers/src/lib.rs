@@ -14,7 +14,6 @@
 //!
 //! The list below gives each module that another package uses its one path.
 
-pub mod claims;
 mod faults;
 mod findings;
 mod guarantees;
@@ -27,6 +26,7 @@ mod models;
 mod operation;
 pub mod outage;
 pub mod sort;
+pub mod statements;
 #[cfg(test)]
 mod test_util;
 mod util;

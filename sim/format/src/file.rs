@@ -154,7 +154,7 @@ pub struct NetworkFile {
     #[schemars(with = "Option<BTreeMap<String, Latency>>")]
     pub between: Option<BTreeMap<Spanned<String>, Spanned<LatencyFile>>>,
     /// Probability that a message is lost. Default 0, as for the next four. Any of the five counts as a fault, so bounds in time
-    /// are not checked.
+    /// are checked in further runs without them.
     #[schemars(with = "Option<Probability>")]
     pub loss: Option<Spanned<f64>>,
     /// Probability that a message arrives twice. Streams deliver no copies, neither these nor late ones.

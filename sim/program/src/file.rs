@@ -119,6 +119,7 @@ pub(crate) fn identity(
         binary: with_started(binary, (program, arguments), place),
         runtime: found.runtime.clone(),
         processor: found.processor.clone(),
+        ..Identity::default()
     }
 }
 

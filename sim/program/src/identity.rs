@@ -1,5 +1,7 @@
 //! The table `[options.identity]`.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
 /// What must be the same for a seed to take the same course.
@@ -12,6 +14,9 @@ pub(crate) struct Identity {
     pub(crate) runtime: String,
     /// Model and features of the processor.
     pub(crate) processor: String,
+    /// Hashes of the variables and the mounted files of a compose file.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) inputs: BTreeMap<String, String>,
 }
 
 impl Identity {

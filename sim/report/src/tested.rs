@@ -4,7 +4,10 @@ use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
 use netsplit::Violation;
-use netsplit_testbed::run::tested::{FaultCount, GuaranteeCount, OperationCount, Tested, unit_of};
+use netsplit_testbed::run::claims::{ClaimKind, Gap, Ledger};
+use netsplit_testbed::run::tested::{
+    FaultCount, GuaranteeCount, OperationCount, Scope, Tested, unit_of,
+};
 use netsplit_testbed::run::{Run, Runnable, Summary, Verdict};
 use netsplit_testbed::world::RECOVERS;
 use serde_json::{Value, json};
@@ -48,23 +51,35 @@ pub fn notes(rows: &[(&dyn Runnable, Summary)]) -> String {
                 title(scenario.source())
             );
             text.extend(summary.why.iter().map(|why| list_item(why) + "\n"));
-            let names = BTreeSet::from_iter(summary.gaps.iter().map(|it| &*it.name));
-            if !names.is_empty() {
-                let _ = writeln!(
-                    text,
-                    "  if that is intended, write under [expect]: untested = {:?}",
-                    Vec::from_iter(names)
-                );
-            }
+            text.extend(how_to_accept(&summary.gaps).map(|line| line + "\n"));
         }
     }
     text
 }
 
+/// The line that says how a file accepts these gaps, if it can.
+pub fn how_to_accept(gaps: &[Gap]) -> Option<String> {
+    let acceptable = gaps.iter().filter(|gap| gap.kind != ClaimKind::Event);
+    let names = Vec::from_iter(BTreeSet::from_iter(acceptable.map(|gap| &*gap.name)));
+    (!names.is_empty())
+        .then(|| format!("  if that is intended, write under [expect]: untested = {names:?}"))
+}
+
+/// The claims by which a single run is judged. The other seeds of its file may have evidence for more.
+pub fn ledger_of_run(scenario: &dyn Runnable, run: &Run) -> Ledger {
+    let setup = scenario.setup();
+    Ledger::of(&run.tested.claims(setup, Scope::of_run(setup, run.seed)))
+}
+
 /// What a single run has not tested, if it passes.
 pub fn gaps_of_run(scenario: &dyn Runnable, run: &Run) -> Vec<String> {
-    let summary = Summary::of(scenario, std::slice::from_ref(run), false);
-    summary.gaps.into_iter().map(|gap| gap.text).collect()
+    let claims = run.tested.claims(scenario.setup(), Scope::Seeds);
+    let gaps = Vec::from_iter(Ledger::of(&claims).gaps().map(|gap| gap.text));
+    if run.verdict() == Verdict::Holds {
+        gaps
+    } else {
+        Vec::new()
+    }
 }
 
 /// Violations of a run, and then those that did not end it.
@@ -89,7 +104,10 @@ pub fn counts(tested: &Tested) -> Vec<(String, String)> {
     let disabled = disabled.map(|it| (it.guarantee.to_owned(), it.text.clone()));
     let name = |it: &FaultCount| {
         let kind = if it.is_step { "step" } else { "fault" };
-        format!("{kind} {}, line {}", it.key, it.line)
+        let line = it
+            .line
+            .map_or(String::new(), |line| format!(", line {line}"));
+        format!("{kind} {}{line}", it.key)
     };
     let faults = tested.faults.iter().map(|it| (name(it), fault(it)));
     let operations = tested

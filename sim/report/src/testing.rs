@@ -21,7 +21,7 @@ use crate::{diagnostic, verdict};
 
 /// Asserts that a scenario of one of these modes ends as it expects, on its own seeds.
 ///
-/// It fails if the scenario proves nothing, as when no operation succeeds in its fault phase. Whatever else it has not tested, such as a fault that affects nothing, goes to standard error. [`assert_scenario_strict`] fails for that.
+/// It fails if a guarantee, a fault, a step or an operation of the scenario has tested nothing, unless `untested` under `[expect]` names it.
 ///
 /// Without optimisation a run takes five to ten times as long: set `opt-level = 1` under `[profile.dev]`.
 ///
@@ -29,20 +29,6 @@ use crate::{diagnostic, verdict};
 /// If the scenario is invalid, or not everything is as expected; with the failures, and the command that replays them.
 #[track_caller]
 pub fn assert_scenario(modes: &[&dyn AnyMode], source: &Source) {
-    assert_summary(modes, source, |_| {});
-}
-
-/// As [`assert_scenario`], and asserts that the scenario has tested each guarantee, fault and step, as `run --strict` does.
-///
-/// # Panics
-/// Also if something was not tested that `untested` under `[expect]` does not name; with the remedy.
-#[track_caller]
-pub fn assert_scenario_strict(modes: &[&dyn AnyMode], source: &Source) {
-    assert_summary(modes, source, Summary::refuse_gaps);
-}
-
-#[track_caller]
-fn assert_summary(modes: &[&dyn AnyMode], source: &Source, adjust: fn(&mut Summary)) {
     let scenario = match modes::read(modes, source) {
         Ok(scenario) => scenario,
         Err(error) => panic!("{}", for_log(&diagnostic::plain(&error))),
@@ -53,8 +39,7 @@ fn assert_summary(modes: &[&dyn AnyMode], source: &Source, adjust: fn(&mut Summa
     let scenarios = [scenario];
     let runs = netsplit_search::all(&scenarios, &jobs, Backend::Default, 1, || {});
     let [scenario] = &scenarios;
-    let mut summary = Summary::of(&**scenario, &runs, asked.is_none());
-    adjust(&mut summary);
+    let summary = Summary::of(&**scenario, &runs, asked.is_none());
     let rows = [(&**scenario, summary)];
     let notes = verdict::unchecked_guarantees(&rows);
     if rows[0].1.verdict != Verdict::Holds {
@@ -67,6 +52,15 @@ fn assert_summary(modes: &[&dyn AnyMode], source: &Source, adjust: fn(&mut Summa
     }
     // The test harness would hide an `eprintln!` of a test that passes.
     let _ = write!(io::stderr(), "{}", for_log(&notes));
+}
+
+/// The same as [`assert_scenario`].
+///
+/// # Panics
+/// As that does.
+#[track_caller]
+pub fn assert_scenario_strict(modes: &[&dyn AnyMode], source: &Source) {
+    assert_scenario(modes, source);
 }
 
 /// Words in a line of a trace that say why a server has ended. The message of a failure shows the last such line.
@@ -123,6 +117,6 @@ impl<'a> Sweep<'a> {
         overrides.options = &self.options;
         let scenarios = |seed| self.mode.draw_with(seed, overrides);
         let trial = Trial::sweep(self.mode, &scenarios).allow_escapes(&self.allowed);
-        trial.assert(0..count);
+        trial.with_overrides(overrides).assert(0..count);
     }
 }

@@ -1,6 +1,6 @@
 //! The scenarios of one sweep.
 
-use netsplit_testbed::generate::{BlackBox, Overrides, ScenarioGenerator};
+use netsplit_testbed::generate::{BlackBox, FAULT_FREE_SEED, Overrides, ScenarioGenerator};
 use netsplit_testbed::modes::AnyMode;
 use netsplit_testbed::run::Runnable;
 use netsplit_testbed::scenario::{ScenarioError, Source};
@@ -43,6 +43,11 @@ impl<'a> Generator<'a> {
     /// The scenario of a seed.
     pub fn draw(self, seed: u64) -> Result<Source, ScenarioError> {
         self.of_seed(seed)?.draw()
+    }
+
+    /// The scenario that the controls of the sweep break.
+    pub fn draw_for_controls(self) -> Result<Source, ScenarioError> {
+        self.of_seed(FAULT_FREE_SEED)?.draw_for_controls()
     }
 
     /// The scenario of a seed, ready to run.

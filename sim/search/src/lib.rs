@@ -5,6 +5,7 @@
 pub mod bench;
 pub mod budget;
 pub mod bug_detection;
+pub mod controls;
 pub mod convictions;
 pub mod coverage;
 mod crew;

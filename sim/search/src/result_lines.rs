@@ -2,10 +2,12 @@
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use netsplit_format::migrate;
 use netsplit_format::text::Text;
+use netsplit_testbed::scenario::Source;
+use netsplit_testbed::scenario::document::Document;
 
 use super::sweep::SeedResult;
 
@@ -46,7 +48,7 @@ pub fn read(
                 "seed {} comes more than {MOST_REPEATS} times in a row, which is the limit",
                 result.seed
             )),
-            false => take(migrated(result)),
+            false => take(located(migrated(result), path)),
         }
     };
     loop {
@@ -93,6 +95,59 @@ fn migrated(mut result: SeedResult) -> SeedResult {
             today.clone_into(name);
         }
     }
+    if let Some(tested) = result
+        .tested
+        .as_mut()
+        .filter(|tested| tested.claims.is_empty())
+    {
+        result.properties.add_claims(&mut tested.claims);
+    }
+    result
+}
+
+/// Changes the folder in which the paths of a result's scenario begin.
+fn move_origin(result: &mut SeedResult, change: impl FnOnce(&Path) -> Option<PathBuf>) {
+    const KEY: &[&str] = &["options", "origin", "folder"];
+    let Some(source) = result.scenario.as_ref().map(|text| Source::new("", text)) else {
+        return;
+    };
+    let document = Document::read(&source).unwrap_or_default();
+    let folder = document
+        .at(KEY)
+        .and_then(toml::Value::as_str)
+        .map(Path::new)
+        .and_then(change);
+    if let Some(folder) = folder {
+        let folder = folder.to_string_lossy().into_owned();
+        result.scenario = Some(Document::rewrite(&source, |it| {
+            it.set(KEY, Some(folder.into()))
+        }));
+    }
+}
+
+fn folder_of(file: &Path) -> PathBuf {
+    Path::new(".").join(file.parent().unwrap_or(file))
+}
+
+/// Prepares a result for the file at this path. Its scenario names its folder from there, and so tells nothing of the machine.
+pub fn make_portable(result: &mut SeedResult, file: &Path) {
+    move_origin(result, |origin| {
+        let relative = pathdiff::diff_paths(origin, folder_of(file).canonicalize().ok()?)?;
+        Some(Path::new(".").join(relative))
+    });
+}
+
+/// The reverse, for a result from this file. A file that was fetched from another machine may lie anywhere below the checkout.
+fn located(mut result: SeedResult, file: &Path) -> SeedResult {
+    move_origin(&mut result, |origin| {
+        let places = [folder_of(file), PathBuf::from(".")].map(|folder| folder.join(origin));
+        places
+            .into_iter()
+            .filter(|_| origin.is_relative())
+            .find(|folder| folder.is_dir())?
+            .canonicalize()
+            .ok()
+    });
     result
 }
 

@@ -1,13 +1,13 @@
 //! Sweeps: a generated scenario for each seed.
 
+use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
-use netsplit_checkers::usage::GuaranteeUsage;
 use netsplit_testbed::generate::{BlackBox, Overrides, parts_of};
 use netsplit_testbed::modes::AnyMode;
 use netsplit_testbed::run::executed::Executed;
 use netsplit_testbed::run::kept;
-use netsplit_testbed::run::tested::Properties;
+use netsplit_testbed::run::tested::{Properties, Scope};
 use netsplit_testbed::run::{Run, Runnable, Verdict};
 use netsplit_testbed::scenario::ScenarioError;
 use netsplit_testbed::world::GracefulStops;
@@ -73,9 +73,6 @@ pub struct SeedResult {
     /// Pairs of events that happened close together.
     #[serde(skip)]
     pub event_pairs: EventPairs,
-    /// Guarantees that have judged operations, and those that have not.
-    #[serde(skip)]
-    pub usage: GuaranteeUsage,
     /// Outcomes of the graceful stops of servers.
     #[serde(skip)]
     pub graceful_stops: GracefulStops,
@@ -92,6 +89,12 @@ pub struct SeedResult {
     /// The files of the programs that the run has started.
     #[serde(default, skip_serializing_if = "Executed::is_empty")]
     pub executed: Executed,
+    /// The number of its start, if other seeds have the same.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub start: Option<u64>,
+    /// A hash of each variable and mounted file that the run depends on.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub inputs: BTreeMap<String, String>,
     /// Text of the scenario, if it has failed. A later generator may give another one for the seed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scenario: Option<String>,
@@ -123,7 +126,8 @@ impl SeedResult {
             tested: None,
             properties: Properties::default(),
             event_pairs: EventPairs::default(),
-            usage: GuaranteeUsage::default(),
+            start: None,
+            inputs: BTreeMap::new(),
             graceful_stops: GracefulStops::default(),
             digest: String::new(),
             events,
@@ -133,6 +137,12 @@ impl SeedResult {
             black_box: None,
             scenario: None,
         }
+    }
+
+    /// The first variable or mounted file that has differed from these, if its line names any.
+    pub fn other_input<'a>(&'a self, inputs: &'a BTreeMap<String, String>) -> Option<&'a String> {
+        let mut names = self.inputs.keys().chain(inputs.keys());
+        names.find(|name| !self.inputs.is_empty() && self.inputs.get(*name) != inputs.get(*name))
     }
 
     /// Overrides of the sweep that gave this result.
@@ -161,19 +171,22 @@ impl SeedResult {
             _ => Verdict::Unknown,
         };
         let tested = run.violations.is_empty().then(|| {
-            let mut tested = SeedCoverage::of(&run.tested);
-            for kind in scenario.sometimes().iter().filter(|it| run.notes[**it] == 0) {
-                let event = &scenario.notes()[*kind];
-                let why = format!(
-                    "event `{event}` under `sometimes` occurs in no scenario after its first fault: run more seeds, or add its cause to `survives`"
-                );
-                tested.missing.insert(format!("sometimes {event}"), why);
-            }
+            let mut tested = SeedCoverage::of(run.tested.claims(scenario.setup(), Scope::Sweep));
             // A mode with goals says itself which of its events matter. Those that every system has are not the user's.
             let (info, names) = (generator.mode, scenario.notes().iter().zip(&run.notes));
-            let is_own = |name| if scenario.is_described_by_options() { !info.events().contains(name) } else { info.goals().is_empty() };
-            tested.absent = names.filter(|it| *it.1 == 0 && is_own(it.0)).map(|it| it.0.to_string()).collect();
-            tested });
+            let is_own = |name| {
+                if scenario.is_described_by_options() {
+                    !info.events().contains(name)
+                } else {
+                    info.goals().is_empty()
+                }
+            };
+            tested.absent = names
+                .filter(|it| *it.1 == 0 && is_own(it.0))
+                .map(|it| it.0.to_string())
+                .collect();
+            tested
+        });
         let violated = run.violations.into_iter();
         SeedResult {
             black_box: generator.black_box,
@@ -210,7 +223,8 @@ impl SeedResult {
             goals: run.goals,
             executed: run.executed,
             event_pairs: run.event_pairs,
-            usage: run.usage.unwrap_or_default(),
+            start: scenario.setup().start_seed,
+            inputs: scenario.setup().inputs.clone(),
             graceful_stops: run.graceful_stops,
             digest: format!("{:016x}", run.digest),
             ..SeedResult::new(mode, run.seed, verdict, run.events)

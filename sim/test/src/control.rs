@@ -9,6 +9,7 @@ use netsplit::{Span, SpanRange};
 use netsplit_async::hosts;
 use netsplit_async::time::{Instant, sleep, timeout, timeout_at};
 use netsplit_report::diagnostic;
+use netsplit_testbed::scenario::Name;
 use netsplit_testbed::world::director::{Order, Orders};
 use netsplit_testbed::world::fault::FaultSpec;
 use netsplit_testbed::{AnyMode, Source};
@@ -107,7 +108,7 @@ struct State {
 
 /// What a test injects faults with. The test itself runs on the client `c1`, which a partition cuts off only if it names it.
 ///
-/// A fault begins when the test next waits. A name that the test does not have is a panic.
+/// A fault begins when the test next waits. A name that the test does not have fails the test.
 #[derive(Clone)]
 pub struct Control(Rc<State>);
 
@@ -153,7 +154,7 @@ impl Control {
     /// Without `for` it lasts until it is healed.
     ///
     /// # Panics
-    /// If a scenario could not have this fault.
+    /// If the keys are no TOML, or say when the fault begins.
     #[track_caller]
     pub fn inject(&self, keys: &str) -> Fault {
         match keys.parse::<Table>() {
@@ -171,13 +172,19 @@ impl Control {
         }
     }
 
-    fn read(&self, mut fault: Table) -> Result<FaultSpec, String> {
+    /// The key of a fault, and the fault.
+    fn read(&self, mut fault: Table) -> Result<(Name, FaultSpec), String> {
         fault.insert("at".to_owned(), "0s".into());
         let text = self.0.mode.script().with_faults(vec![fault]).write("");
         let scenario = self.0.mode.read(&Source::new("the fault", text));
         let scenario = scenario.map_err(|error| diagnostic::plain(&error))?;
-        let spec = scenario.fault_specs().first().cloned();
-        spec.ok_or_else(|| "this is no fault".to_owned())
+        let setup = scenario.setup();
+        let read = setup
+            .fault_keys
+            .first()
+            .cloned()
+            .zip(setup.faults.first().cloned());
+        read.ok_or_else(|| "this is no fault".to_owned())
     }
 
     #[track_caller]
@@ -186,16 +193,21 @@ impl Control {
             let mut fault = fault.clone();
             fault.insert("for".to_owned(), "1s".into());
             let duration = SpanRange::new(FOR_EVER, FOR_EVER);
-            self.read(fault).map(|spec| FaultSpec { duration, ..spec })
+            self.read(fault)
+                .map(|(key, spec)| (key, FaultSpec { duration, ..spec }))
         };
         // A fault that is over at once takes no `for`, and one that takes turns has a length of its own.
         let spec = match fault.contains_key("for") {
             true => self.read(fault),
             false => endless().or_else(|error| self.read(fault.clone()).map_err(|_| error)),
         };
-        let spec = match spec {
-            Ok(spec) => Box::new(spec),
-            Err(error) => panic!("{error}"),
+        let order = match spec {
+            Ok((key, spec)) => Order::Strike(key, Box::new(spec)),
+            // A panic would count as a failure of the system.
+            Err(error) => Order::GiveUp(format!(
+                "the fault at {} is not possible: {error}",
+                std::panic::Location::caller()
+            )),
         };
         let State {
             orders,
@@ -203,7 +215,7 @@ impl Control {
             active,
             ..
         } = &*self.0;
-        orders.push(Order::Strike(spec));
+        orders.push(order);
         let (orders, index) = (orders.clone(), count.replace(count.get() + 1));
         let fault = Fault { orders, index };
         active.borrow_mut().push(fault.clone());

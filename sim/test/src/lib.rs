@@ -25,7 +25,6 @@
 mod binaries;
 #[cfg(feature = "binaries")]
 mod bridge;
-mod claims;
 mod clients;
 mod control;
 mod ending;
@@ -37,6 +36,7 @@ mod reported;
 mod service;
 mod settings;
 mod sim;
+mod statements;
 mod tools;
 mod workload;
 

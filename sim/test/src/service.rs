@@ -9,7 +9,7 @@ use netsplit::{
     Membership, NodeId, Operation, Span, SpanRange, kv,
 };
 use netsplit_async::{Async, AsyncProcess, Class, Memory, Operations, Service, spawn};
-use netsplit_checkers::claims;
+use netsplit_checkers::statements;
 use netsplit_report::testing::SERVER_ERROR;
 use netsplit_testbed::performance::Performance;
 use netsplit_testbed::random::{Key, Purpose, Stream};
@@ -22,10 +22,10 @@ use netsplit_workloads::Limits;
 use netsplit_workloads::calls::{self, Calls, Choice, Observers, Request, Response};
 use serde::{Deserialize, Serialize};
 
-use crate::claims::Reports;
 use crate::control::Control;
 use crate::node::Node;
 use crate::plan::TestMode;
+use crate::statements::Reports;
 
 pub(crate) struct Planned;
 
@@ -61,7 +61,7 @@ impl Session<Async<Planned>> for TestRun {
     fn complete(&mut self, _: &Scenario<Async<Planned>>, run: &mut Run) {
         run.violations
             .iter_mut()
-            .for_each(claims::name_disagreement);
+            .for_each(statements::name_disagreement);
     }
 }
 
@@ -143,7 +143,7 @@ impl Service for Planned {
     const ABOUT: &'static str = "the servers of a test";
     const SERVERS: RangeInclusive<u32> = 1..=100;
     const OPERATIONS: &'static [Operation<Async<Planned>>] = &calls::operations();
-    const INVARIANTS: &'static [&'static str] = claims::NAMES;
+    const INVARIANTS: &'static [&'static str] = statements::NAMES;
     // Tests are built without optimisation, and short runs find more for their time.
     const GENERATOR: GeneratorConfig = GeneratorConfig {
         storm: SpanRange::new(Span::secs(2), Span::secs(8)),

@@ -3,6 +3,7 @@
 //! A [`Runnable`] starts a [`Simulation`], which can be stopped and continued, and finishes as a [`Run`].
 
 mod cause;
+pub mod claims;
 mod confirm;
 mod drift;
 pub mod executed;
@@ -13,6 +14,7 @@ mod judge;
 pub mod kept;
 mod majority;
 mod measure;
+mod noiseless;
 mod options;
 mod probe;
 mod runnable;

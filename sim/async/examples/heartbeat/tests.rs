@@ -3,7 +3,7 @@ use std::collections::BTreeMap;
 use netsplit_search::shrink::Shrinker;
 use netsplit_sim::run::Backend;
 use netsplit_sim::run::{Run, Verdict};
-use netsplit_sim::{AnyMode, assert_scenario_strict};
+use netsplit_sim::{AnyMode, assert_scenario};
 use netsplit_testbed::generate::Overrides;
 
 use super::*;
@@ -11,7 +11,7 @@ use super::*;
 #[test]
 fn crash_is_noticed() {
     let crash = Source::new("crash.toml", include_str!("scenarios/crash.toml"));
-    assert_scenario_strict(&[&Async::new(Heartbeat)], &crash);
+    assert_scenario(&[&Async::new(Heartbeat)], &crash);
 }
 
 /// Runs of generated scenarios with these lines of options, for the service and for the state machine.

@@ -144,6 +144,10 @@ impl Checker for Bounded<Requests, Bounds> {
                 is_excused.then_some(Requirement::NoQueues)
             })
     }
+
+    fn controls(&self) -> &'static [NegativeControl] {
+        &[]
+    }
 }
 
 /// The chosen operations, each with the time of its response.

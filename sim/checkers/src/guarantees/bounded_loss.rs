@@ -63,6 +63,14 @@ impl Checker for Bounded<AnyView<LogCall>, Bounds> {
     fn lost_appends(&self, history: AnyHistory<'_>, faults: &FaultLog) -> Option<LostAppends> {
         lost(&history.log_history(&self.view), faults, self.bounds)
     }
+
+    fn judged(&self, histories: &mut CheckerHistories<'_>, _: FinishedRun<'_>) -> Judged {
+        Judged::selected(&self.profile(), histories)
+    }
+
+    fn controls(&self) -> &'static [NegativeControl] {
+        &[]
+    }
 }
 
 /// Checks a history. In O(n log n) for n operations, as long as the reads of a timeline agree and share their values,

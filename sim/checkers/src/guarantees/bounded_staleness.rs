@@ -57,6 +57,10 @@ impl Checker for Bounded<AnyView<LogCall>, Bounds> {
     fn judged(&self, histories: &mut CheckerHistories<'_>, run: FinishedRun<'_>) -> Judged {
         judged(&histories.history.log_history(&self.view), run, self.bounds)
     }
+
+    fn controls(&self) -> &'static [NegativeControl] {
+        &[]
+    }
 }
 
 /// Checks a history. In O(n log n) for n operations, as long as the reads of a timeline agree and share their values,

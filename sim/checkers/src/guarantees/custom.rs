@@ -23,6 +23,7 @@ struct Custom {
     judge: Box<Judge>,
     is_eventual: bool,
     is_essential: bool,
+    controls: &'static [NegativeControl],
 }
 
 impl Declared {
@@ -32,6 +33,7 @@ impl Declared {
         let checker = Custom {
             is_eventual: guarantee.is_eventual(),
             is_essential: guarantee.is_essential(),
+            controls: guarantee.controls(),
             judge: Box::new(move |history, is_complete| {
                 guarantee.check(&history.of_clients(is_complete))
             }),
@@ -65,6 +67,10 @@ impl Checker for Custom {
 
     fn shows_loss(&self, histories: &mut CheckerHistories<'_>) -> bool {
         self.is_eventual && Findings::from((self.judge)(histories.history, true)).is_violated()
+    }
+
+    fn controls(&self) -> &'static [NegativeControl] {
+        self.controls
     }
 }
 

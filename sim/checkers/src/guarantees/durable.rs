@@ -70,6 +70,10 @@ impl Checker for Durable {
         let has_revision = |call: &Call| call.written_revision().is_some_and(|it| it.0 > 0);
         (!histories.calls(&self.0).iter().any(has_revision)).then_some(REVISION_HINT)
     }
+
+    fn controls(&self) -> &'static [NegativeControl] {
+        &[NegativeControl::Erase]
+    }
 }
 
 /// Last line of the evidence, where the last read may only have been stale.

@@ -35,6 +35,14 @@ impl Checker for ExactlyOnce {
     fn check(&self, histories: &mut CheckerHistories<'_>, faults: &FaultLog) -> Findings {
         check(&histories.history.log_history(&self.0), faults)
     }
+
+    fn judged(&self, histories: &mut CheckerHistories<'_>, _: FinishedRun<'_>) -> Judged {
+        Judged::selected(&self.profile(), histories)
+    }
+
+    fn controls(&self) -> &'static [NegativeControl] {
+        &[]
+    }
 }
 
 /// Checks a history. In O(n log n) for n operations, as long as the reads of a timeline agree and share their values,

@@ -87,6 +87,10 @@ impl Checker for LastWriteWins {
             false => Requirement::FaultFree(settles),
         })
     }
+
+    fn controls(&self) -> &'static [NegativeControl] {
+        &[]
+    }
 }
 
 /// Checks a history in which every key was read in the recovery phase. Reads that name no server are left out.

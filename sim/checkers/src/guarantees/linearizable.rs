@@ -14,4 +14,12 @@ impl Checker for Linearizable {
     fn check(&self, histories: &mut CheckerHistories<'_>, _: &FaultLog) -> Findings {
         check(histories.calls(&self.0), BUDGET)
     }
+
+    fn judged(&self, histories: &mut CheckerHistories<'_>, _: FinishedRun<'_>) -> Judged {
+        Judged::selected(&self.profile(), histories)
+    }
+
+    fn controls(&self) -> &'static [NegativeControl] {
+        &[NegativeControl::Erase]
+    }
 }

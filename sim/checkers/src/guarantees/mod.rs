@@ -46,6 +46,7 @@ mod unique_ids;
 
 /// The items that checkers are written with.
 mod prelude {
+    pub(super) use netsplit::NegativeControl;
     pub(super) use netsplit::kv::KvCall;
 
     pub(super) use super::{Bounded, Checker};
@@ -79,11 +80,11 @@ pub(crate) trait Checker: Send + Sync {
     /// Checks a history, or a prefix of it.
     fn check(&self, histories: &mut CheckerHistories<'_>, faults: &FaultLog) -> Findings;
 
-    /// Counts the operations that it judges. Default: all that its profile selects.
-    fn judged(&self, histories: &mut CheckerHistories<'_>, _: FinishedRun<'_>) -> Judged {
-        let operations = self.profile().operations;
-        Judged::all(crate::judged::selected(&operations, histories, usize::MAX))
-    }
+    /// Counts its evidence: the operations that could have violated the guarantee.
+    fn judged(&self, histories: &mut CheckerHistories<'_>, run: FinishedRun<'_>) -> Judged;
+
+    /// The controls that violate the guarantee in any system, and that the checker must therefore convict.
+    fn controls(&self) -> &'static [NegativeControl];
 
     /// Whether the history would show a lost write if it ended here.
     fn shows_loss(&self, _: &mut CheckerHistories<'_>) -> bool {

@@ -26,6 +26,14 @@ impl Checker for Monotonic {
     fn check(&self, histories: &mut CheckerHistories<'_>, faults: &FaultLog) -> Findings {
         check(histories.calls(&self.0), faults)
     }
+
+    fn judged(&self, histories: &mut CheckerHistories<'_>, _: FinishedRun<'_>) -> Judged {
+        Judged::selected(&self.profile(), histories)
+    }
+
+    fn controls(&self) -> &'static [NegativeControl] {
+        &[]
+    }
 }
 
 /// Checks a history. Calls whose response does not name its server are left out.

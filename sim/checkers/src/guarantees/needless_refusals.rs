@@ -83,6 +83,10 @@ impl Checker for Bounded<AnyView<LimitCall>, Limit> {
             self.bounds,
         )
     }
+
+    fn controls(&self) -> &'static [NegativeControl] {
+        &[]
+    }
 }
 
 /// The requests under a limit, admitted or refused, and those whose response was lost.

@@ -26,6 +26,10 @@ impl Checker for NoPhantomReads {
         let reads = calls.filter(|call| call.read_revision().is_some());
         Judged::some(reads.map(|read| read.read_value().is_some()))
     }
+
+    fn controls(&self) -> &'static [NegativeControl] {
+        &[]
+    }
 }
 
 /// Checks a history.

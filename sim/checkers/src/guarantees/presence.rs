@@ -86,6 +86,10 @@ impl Checker for Bounded<AnyView<PresenceCall>, Bounds> {
         let responses = presence_responses(histories.history, &self.view);
         PresenceChecker::new(&responses, run.faults, self.bounds).judged(run)
     }
+
+    fn controls(&self) -> &'static [NegativeControl] {
+        &[]
+    }
 }
 
 /// The responses that name the connection of a client.

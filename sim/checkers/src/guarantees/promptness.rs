@@ -80,6 +80,10 @@ impl Checker for Bounded<Requests, Bounds> {
                 .unwrap_or(Requirement::Sample)
         })
     }
+
+    fn controls(&self) -> &'static [NegativeControl] {
+        &[]
+    }
 }
 
 /// Checks the operations that neither a fault nor an operator has disturbed.

@@ -79,6 +79,10 @@ impl Checker for Bounded<AnyView<LimitCall>, RateLimit> {
         let is_judged = |it: &AdmittedRequest| fault_free.contains(it.invoked_at, it.returned_at);
         Judged::count(requests.iter().map(is_judged), || run.lacks(recovery, lag))
     }
+
+    fn controls(&self) -> &'static [NegativeControl] {
+        &[]
+    }
 }
 
 /// The requests that a rate limiter admitted, without those whose response was lost.

@@ -66,6 +66,10 @@ impl Checker for Bounded<AnyView<KvCall>, Bounds> {
     fn judged(&self, histories: &mut CheckerHistories<'_>, run: FinishedRun<'_>) -> Judged {
         judged(histories.calls(&self.view), run, self.bounds)
     }
+
+    fn controls(&self) -> &'static [NegativeControl] {
+        &[]
+    }
 }
 
 /// Checks a history. Calls whose response does not name its server are left out.

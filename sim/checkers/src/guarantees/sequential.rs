@@ -32,6 +32,14 @@ impl Checker for Sequential {
         });
         check(&*self.0, &Vec::from_iter(calls), BUDGET)
     }
+
+    fn judged(&self, histories: &mut CheckerHistories<'_>, _: FinishedRun<'_>) -> Judged {
+        Judged::selected(&self.profile(), histories)
+    }
+
+    fn controls(&self) -> &'static [NegativeControl] {
+        &[]
+    }
 }
 
 impl<P: Protocol> Model for SequentialChecker<P> {

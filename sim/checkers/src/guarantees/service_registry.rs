@@ -144,6 +144,10 @@ impl Checker for Bounded<AnyView<RegistryCall>, Bounds> {
             self.bounds,
         )
     }
+
+    fn controls(&self) -> &'static [NegativeControl] {
+        &[]
+    }
 }
 
 /// Number of lists of a key among which a read looks for an equal one to share. Each server may be at another one.

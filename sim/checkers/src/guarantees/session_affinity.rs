@@ -50,6 +50,10 @@ impl Checker for Bounded<AnyView<KvCall>, Bounds> {
     fn judged(&self, histories: &mut CheckerHistories<'_>, run: FinishedRun<'_>) -> Judged {
         judged(histories.calls(&self.view), run, self.bounds)
     }
+
+    fn controls(&self) -> &'static [NegativeControl] {
+        &[]
+    }
 }
 
 /// Checks a history. Sessions without a time to live never expire.

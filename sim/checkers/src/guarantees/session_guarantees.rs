@@ -50,6 +50,14 @@ impl Checker for SessionOrder {
         let (calls, linearizable) = histories.both(&self.view, &self.strong);
         check(calls, linearizable, faults)
     }
+
+    fn judged(&self, histories: &mut CheckerHistories<'_>, _: FinishedRun<'_>) -> Judged {
+        Judged::selected(&self.profile(), histories)
+    }
+
+    fn controls(&self) -> &'static [NegativeControl] {
+        &[]
+    }
 }
 
 /// Checks a history: all its calls, and those among them that are linearizable. The fault log holds the clients'

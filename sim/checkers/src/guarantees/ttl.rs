@@ -37,6 +37,10 @@ impl Checker for Expires {
     fn judged(&self, histories: &mut CheckerHistories<'_>, _: FinishedRun<'_>) -> Judged {
         Judged::all(reads_after_expiry(histories.calls(&self.0)))
     }
+
+    fn controls(&self) -> &'static [NegativeControl] {
+        &[]
+    }
 }
 
 /// Number of reads that began when the time to live of a write of their key was over. No other read can find an expired value.

@@ -48,6 +48,14 @@ impl Checker for UniqueIds {
     fn check(&self, histories: &mut CheckerHistories<'_>, _: &FaultLog) -> Findings {
         check(&issued_ids(histories.history, &self.0))
     }
+
+    fn judged(&self, histories: &mut CheckerHistories<'_>, _: FinishedRun<'_>) -> Judged {
+        Judged::selected(&self.profile(), histories)
+    }
+
+    fn controls(&self) -> &'static [NegativeControl] {
+        &[]
+    }
 }
 
 /// The ids that clients received.

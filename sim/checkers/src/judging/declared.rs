@@ -3,7 +3,7 @@
 use std::ops::Deref;
 
 use netsplit::kv::KvCall;
-use netsplit::{Config, Mode, OpId, Span, Time, Violation};
+use netsplit::{Config, Mode, NegativeControl, OpId, Span, Time, Violation};
 
 use super::judged::{FinishedRun, Judged, selected};
 use super::{assumptions, value_sizes, violation_time};
@@ -131,6 +131,11 @@ impl Declared {
             profile,
             checker,
         }
+    }
+
+    /// The controls that its checker must convict.
+    pub fn controls(&self) -> &'static [NegativeControl] {
+        self.checker.controls()
     }
 
     /// Whether it is a [`CustomGuarantee`](netsplit::CustomGuarantee).

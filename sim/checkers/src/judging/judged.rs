@@ -8,7 +8,7 @@ use netsplit::{LogOp, RegistryCall, Span, Time};
 use crate::CheckerHistories;
 use crate::fault_log::FaultLog;
 use crate::history::Exchange;
-use crate::profile::CheckedOperations;
+use crate::profile::{CheckedOperations, CheckerProfile};
 use crate::unchecked::Requirement;
 
 /// What the checker of a guarantee tested in a run.
@@ -52,6 +52,14 @@ impl Judged {
             judged: operations as u64,
             lacks: None,
         }
+    }
+
+    /// The completed operations that a profile selects, under a rule that nothing excuses.
+    pub(crate) fn selected(
+        profile: &CheckerProfile,
+        histories: &mut CheckerHistories<'_>,
+    ) -> Judged {
+        Judged::all(selected(&profile.operations, histories, usize::MAX))
     }
 
     /// The sum with other operations, which another rule judges.

@@ -1,5 +1,6 @@
 //! `netsplit merge`: the results of several sweeps as one.
 
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -96,6 +97,8 @@ struct Merged {
     differing: Vec<u64>,
     plans: Plans,
     executed: AllExecuted,
+    /// The variables and mounted files of the first result.
+    inputs: BTreeMap<String, String>,
     summary: SweepSummary,
     failures: FailureGroups,
 }
@@ -111,6 +114,7 @@ impl Merged {
             differing: Vec::new(),
             plans: Plans::default(),
             executed: AllExecuted::default(),
+            inputs: result.inputs.clone(),
             summary: SweepSummary::default(),
             failures: FailureGroups::default(),
         }
@@ -128,6 +132,12 @@ impl Merged {
             .map_err(|error| format!("the digest `{}` is invalid: {error}", result.digest))?;
         self.plans.add(result.seed, result.plan);
         self.executed.add(&result.executed)?;
+        if let Some(name) = result
+            .other_input(&self.inputs)
+            .filter(|_| !self.inputs.is_empty())
+        {
+            return Err(format!("{name} differs from that of an earlier result"));
+        }
         match self.seeds.entry(result.seed) {
             Entry::Vacant(place) => {
                 place.insert((digest, result.verdict));

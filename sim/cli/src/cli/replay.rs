@@ -10,7 +10,7 @@ use clap::Args;
 use miette::Report;
 use netsplit::{NodeId, Span, Time};
 use netsplit_testbed::modes;
-use netsplit_testbed::run::{Measures, Run, RunOptions, Runnable, Verdict};
+use netsplit_testbed::run::{Measures, Run, RunOptions, Runnable};
 use netsplit_testbed::scenario::Source;
 use netsplit_testbed::world::probe::{Probe, States};
 use netsplit_testbed::world::runtime::Backend;
@@ -22,6 +22,7 @@ use super::{Testbed, print, threads, write};
 use crate::experiment::table;
 use netsplit_report::fresh_thread::on_fresh_thread;
 use netsplit_report::steps::witness;
+use netsplit_report::tested;
 use netsplit_report::trace::{self, TraceFilter};
 use netsplit_report::{TimeRange, steps, timeline};
 use netsplit_search::figures::Figures;
@@ -160,10 +161,9 @@ impl Testbed<'_> {
         } else {
             print(&summary(scenario, &run, replication, args.verbose));
         }
-        let is_idle = !run.tested.missing_evidence().is_empty();
-        Ok(code(
-            Some(run.verdict()).max(is_idle.then_some(Verdict::Unknown)),
-        ))
+        Ok(code(Some(
+            tested::ledger_of_run(scenario, &run).verdict(Some(run.verdict())),
+        )))
     }
 
     /// Makes the run, and shows what the flags ask for. Returns it, with its line on replication if it was measured.

@@ -21,6 +21,7 @@ use netsplit_report::ci::{Missing, Skipped};
 use netsplit_report::output::lock;
 use netsplit_report::steps::witness;
 use netsplit_report::{diagnostic, overview, tested, verdict};
+use netsplit_search::controls::Controls;
 use netsplit_search::figures::Figures;
 use netsplit_search::settings::{Cell, Matrix};
 
@@ -44,9 +45,13 @@ pub(super) struct RunArgs {
     /// A range of seeds instead of the file's, without the last: 0..1000. A violation that the file expects then fails too.
     #[arg(long, value_parser = scenario_seeds, value_name = "A..B")]
     seeds: Option<Range<u64>>,
-    /// Count a scenario as unknown, with exit code 2, for any gap: also for one fault, step or operation that tested nothing.
+    /// Has no effect: every claim without evidence makes a scenario unknown.
+    #[arg(long = "strict", hide = true)]
+    _strict: bool,
+    /// Before a scenario passes, erase the disks of its servers, separate them and freeze them, in three more runs. It is unknown if
+    /// its checks do not notice what they must.
     #[arg(long)]
-    strict: bool,
+    controls: bool,
     /// List each guarantee with the operations that it judged, and how often each fault struck.
     #[arg(long, short)]
     verbose: bool,
@@ -108,6 +113,8 @@ struct Made<'a> {
     repeated: Option<(determinism::Checked, Option<String>)>,
     /// The text about the failures.
     failures: String,
+    /// What the controls have shown, by index of the scenario.
+    controls: BTreeMap<usize, Controls>,
 }
 
 impl<'a> Made<'a> {
@@ -123,8 +130,12 @@ impl<'a> Made<'a> {
         results.sort_by_key(|(run, _)| run.seed);
         let (runs, figures): (Vec<_>, Vec<_>) = results.into_iter().unzip();
         let mut summary = Summary::of(scenario, &runs, is_complete && args.seeds().is_none());
-        if args.strict {
-            summary.refuse_gaps();
+        if let Some(controls) = self
+            .controls
+            .get(&place)
+            .filter(|_| summary.verdict == Verdict::Holds)
+        {
+            summary.add_claims(&controls.claims);
         }
         let row = self.places.partition_point(|other| *other < place);
         self.places.insert(row, place);
@@ -220,6 +231,17 @@ impl Testbed<'_> {
         live.show(verdict::Rows::head);
         let shared = Mutex::new(Made::default());
         let work = || {
+            for (place, scenario) in scenarios.iter().enumerate() {
+                let mode = self
+                    .mode(scenario.mode())
+                    .ok()
+                    .filter(|_| args.controls && scenario.violated().is_empty());
+                let controls =
+                    mode.map(|mode| Controls::of(mode, scenario.setup(), threads(args.jobs)));
+                lock(&shared)
+                    .controls
+                    .extend(controls.map(|controls| (place, controls)));
+            }
             make_runs(scenarios, &jobs, args, &live, &shared);
             if args.check_determinism && !interrupt::asked() {
                 let runs = std::mem::take(&mut lock(&shared).runs);
@@ -311,6 +333,7 @@ impl Testbed<'_> {
             places,
             repeated,
             failures,
+            controls,
             ..
         } = made;
         let made: usize = rows.iter().map(|row| row.1.seeds).sum();
@@ -343,6 +366,7 @@ impl Testbed<'_> {
         if let Some(interruption) = &interruption {
             print(&format!("\n{interruption}\n"));
         }
+        print_controls(&rows, &places, &controls);
         Self::print_findings(&rows, &failures, args);
         report_check(&checked, &mut rows);
         let is_interrupted = interruption.is_some();
@@ -353,13 +377,7 @@ impl Testbed<'_> {
         self.write_reports(&args.ci, &rows, backend, missing)?;
         args.experiment.write(&experiment(&rows))?;
         if twice && all > 0 && interruption.is_none() && !checked.has_diverged {
-            let which = match all {
-                1 => "the run".to_owned(),
-                _ => format!("each of {all} runs"),
-            };
-            print(&format!(
-                "\n{which} gave the same digest in a fresh process\n"
-            ));
+            print_repeated(all);
         }
         if !skipped.is_empty() {
             print(&format!("\n{}\n", Skipped::lines(skipped)));
@@ -478,6 +496,34 @@ results after the check of determinism:
 "
         ));
     }
+}
+
+/// Prints which checks have noticed each control. `places` has the index of the scenario of each row.
+fn print_controls(
+    rows: &[(&dyn Runnable, Summary)],
+    places: &[usize],
+    controls: &BTreeMap<usize, Controls>,
+) {
+    for ((scenario, _), place) in rows.iter().zip(places) {
+        let lines = controls.get(place).into_iter().flat_map(Controls::lines);
+        let lines = String::from_iter(lines.map(|line| format!("  {line}\n")));
+        if !lines.is_empty() {
+            print(&format!(
+                "\n{}:\n{lines}",
+                verdict::title(scenario.source())
+            ));
+        }
+    }
+}
+
+fn print_repeated(runs: usize) {
+    let which = match runs {
+        1 => "the run".to_owned(),
+        _ => format!("each of {runs} runs"),
+    };
+    print(&format!(
+        "\n{which} gave the same digest in a fresh process\n"
+    ));
 }
 
 pub(super) fn print_errors(errors: &[Report]) {

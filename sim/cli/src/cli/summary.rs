@@ -2,13 +2,13 @@
 
 use std::cmp::Reverse;
 
-use netsplit::{SortedMap, Span};
+use netsplit::{SortedMap, SortedSet, Span};
 use netsplit_testbed::run::Verdict;
 use netsplit_testbed::run::tested::Properties;
 use netsplit_testbed::world::event_pairs::EventPairs;
 use netsplit_testbed::world::{GracefulStops, RECOVERS};
 
-use super::exit_code::{SUCCESS, UNKNOWN, VIOLATION};
+use super::exit_code::{self, SUCCESS, UNKNOWN};
 use netsplit_report::counted;
 use netsplit_search::coverage::Coverage;
 use netsplit_search::sweep::SeedResult;
@@ -65,8 +65,8 @@ pub(super) struct SweepSummary {
     violated: u64,
     unknown: u64,
     missed: u64,
-    /// Whether the user has set options for all scenarios.
-    has_fixed_options: bool,
+    /// The starts that seeds have shared, and the number of those seeds.
+    shared_starts: (SortedSet<u64>, u64),
     /// Seeds by violated guarantee.
     broken: SortedMap<String, Vec<u64>>,
     /// Seeds by reason of an unknown verdict.
@@ -87,6 +87,10 @@ pub(super) struct SweepSummary {
     parts: SortedMap<String, u64>,
     /// The longest outage of each seed, and the same with a majority.
     outages: [Outages; 2],
+    /// Whether the scenarios are those of a file, which can accept a gap.
+    is_of_file: bool,
+    /// A line for each control.
+    pub(super) controls: Vec<String>,
     /// Results that are shown.
     pub(super) shown: Vec<SeedResult>,
 }
@@ -94,8 +98,10 @@ pub(super) struct SweepSummary {
 impl SweepSummary {
     pub(super) fn add(&mut self, swept: &SeedResult, goals: &[(&str, usize)]) {
         self.runs += 1;
-        self.has_fixed_options |= !swept.options.is_empty();
+        self.shared_starts.0.extend(swept.start);
+        self.shared_starts.1 += u64::from(swept.start.is_some());
         self.missed += u64::from(swept.missed);
+        self.is_of_file |= swept.options.iter().any(|line| line.starts_with("file = "));
         let warning = match (swept.server_stopped, swept.stopped_early) {
             _ if swept.verdict == Verdict::Unknown => None,
             (true, _) => Some("a server is down at the end, though its disk is intact"),
@@ -188,33 +194,58 @@ impl SweepSummary {
     }
 
     pub(super) fn code(&self) -> u8 {
-        match (self.violated, self.unknown) {
-            (0, 0) if self.missing_evidence().is_empty() => SUCCESS,
-            (0, _) => UNKNOWN,
-            _ => VIOLATION,
-        }
-    }
-
-    /// The reasons why the sweep proves nothing, whatever the verdicts of its seeds are.
-    fn missing_evidence(&self) -> Vec<String> {
-        match (self.runs, self.violated) {
-            (0, _) => vec!["no scenario was run".to_owned()],
-            (_, 0) => Vec::from_iter(
-                self.coverage
-                    .missing_evidence()
-                    .cloned()
-                    .chain(self.properties.unmet()),
-            ),
-            _ => Vec::new(),
-        }
+        let counts = [
+            (self.violated, Verdict::Violated),
+            (self.unknown, Verdict::Unknown),
+            (self.runs, Verdict::Holds),
+        ];
+        let worst = counts.into_iter().find(|(count, _)| *count > 0);
+        exit_code::code(Some(
+            self.coverage
+                .ledger
+                .verdict(worst.map(|(_, verdict)| verdict)),
+        ))
     }
 
     /// The exit code with `--strict`.
     pub(super) fn strict_code(&self) -> u8 {
         match self.code() {
-            SUCCESS if !self.coverage.gaps(self.has_fixed_options).is_empty() => UNKNOWN,
+            SUCCESS if self.coverage.idle_faults().next().is_some() => UNKNOWN,
             code => code,
         }
+    }
+
+    /// A line for each claim without evidence, unless a violation has decided the sweep.
+    fn gaps(&self) -> Vec<String> {
+        let gaps = Vec::from_iter(self.coverage.ledger.gaps().filter(|_| self.violated == 0));
+        let nothing = (self.runs == 0).then(|| "no scenario was run".to_owned());
+        let texts = nothing
+            .into_iter()
+            .chain(gaps.iter().map(ToString::to_string));
+        let mut lines = Vec::from_iter(texts.map(|why| format!("  UNKNOWN: {why}")));
+        lines.extend(netsplit_report::tested::how_to_accept(&gaps).filter(|_| self.is_of_file));
+        lines
+    }
+
+    /// How rare a failure is that the sweep has missed. By the rule of three, so many trials would show a more frequent one in more than
+    /// 19 of 20 sweeps. Seeds with one start are one trial of that start.
+    fn confidence(&self) -> String {
+        let (shared, sharing) = (self.shared_starts.0.len() as u64, self.shared_starts.1);
+        let starts = self.runs - sharing + shared;
+        let mut text = format!(
+            "  so fewer than 1 in {} such scenarios fail, with 95 % confidence",
+            starts / 3
+        );
+        if starts < self.runs {
+            text += &format!(
+                ", counting their {starts} different starts; 1 in {} for a bug that does not depend on the start",
+                self.runs / 3
+            );
+        }
+        let rare = self.coverage.least_tested();
+        text + &rare.map_or(String::new(), |(name, count)| {
+            format!("; but only {count} of them have tested `{name}`")
+        })
     }
 
     /// The summary as text; `goals` are the mode's, with their numbers of steps.
@@ -227,22 +258,9 @@ impl SweepSummary {
             self.unknown,
             self.missed
         )];
-        let gaps = self.coverage.gaps(self.has_fixed_options);
-        let missing = self.missing_evidence();
-        lines.extend(missing.iter().map(|why| format!("  UNKNOWN: {why}")));
-        if self.code() == SUCCESS && self.runs >= 100 {
-            // The rule of three: with a higher rate, so many runs would show no failure in less than one of twenty sweeps.
-            let one_in = self.runs / 3;
-            let but = match self.coverage.least_tested() {
-                _ if !gaps.is_empty() => ", but for what was not tested".to_owned(),
-                Some((name, count)) => format!("; but only {count} of them have tested `{name}`"),
-                None => String::new(),
-            };
-            lines.push(format!(
-                "  so fewer than 1 in {one_in} such scenarios fail, with 95 % confidence{but}"
-            ));
-        }
-        lines.extend(gaps.iter().map(|gap| format!("  not tested: {gap}")));
+        lines.extend(self.gaps());
+        lines.extend((self.code() == SUCCESS && self.runs >= 100).then(|| self.confidence()));
+        lines.extend(self.controls.iter().map(|line| format!("  {line}")));
         if let missed @ [_, ..] = &self.coverage.missed()[..] {
             lines.push(format!("  faults without effect: {}", missed.join(", ")));
         }
@@ -332,6 +350,25 @@ mod tests {
     }
 
     #[test]
+    fn confidence_counts_a_shared_start_once() {
+        let mut summary = SweepSummary::default();
+        for seed in 0..300 {
+            let start = (seed >= 56).then_some(seed % 4);
+            let result = SeedResult {
+                start,
+                ..SeedResult::new("system", seed, Verdict::Holds, 0)
+            };
+            summary.add(&result, &[]);
+        }
+        let words = summary.words(&[]);
+        assert!(
+            words.contains("fewer than 1 in 20 such")
+                && words.contains("their 60 different starts"),
+            "{words}"
+        );
+    }
+
+    #[test]
     fn sweep_of_one_scenario_is_told_in_the_singular() {
         let summary = SweepSummary {
             runs: 1,
@@ -356,6 +393,10 @@ mod tests {
                 .iter()
                 .map(|name| ((*name).to_owned(), format!("no {name}")));
             tested.missing.extend(missing);
+            tested.judged.insert(
+                "durable".into(),
+                u64::from(!tested.missing.contains_key("durable")),
+            );
             let tested = Some(tested);
             summary.add(
                 &SeedResult {

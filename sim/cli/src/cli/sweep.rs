@@ -6,7 +6,7 @@ mod results_file;
 use std::io::{self, IsTerminal};
 use std::ops::{ControlFlow, Range};
 use std::path::{Path, PathBuf};
-use std::sync::Mutex;
+use std::sync::{Mutex, OnceLock};
 use std::time::Duration;
 
 use clap::Args;
@@ -27,8 +27,10 @@ use super::summary::SweepSummary;
 use super::{Testbed, event_pairs, find_mode, interrupt, print, progress, threads};
 use netsplit_report::steps::brief::Brief;
 use netsplit_report::{ci, list_item, tested, verdict};
+use netsplit_search::controls::Controls;
 use netsplit_search::generator::{Generator, flags};
 use netsplit_search::plan::Plan;
+use netsplit_search::result_lines;
 use netsplit_search::seeds::{Seeds, Shard};
 use netsplit_search::sweep::{self, SeedResult};
 
@@ -61,7 +63,7 @@ pub(super) struct SweepArgs {
     options: Vec<String>,
     #[command(flatten)]
     black_box: BlackBoxArgs,
-    /// End with exit code 2 if no seed has tested a guarantee, or a kind of fault never had an effect.
+    /// End with exit code 2 if any kind of generated fault never had an effect, also one that `survives` does not list.
     #[arg(long)]
     strict: bool,
     /// List each guarantee with the operations that it judged, and how often each kind of fault struck.
@@ -139,6 +141,17 @@ impl SweepArgs {
             xml
         };
         self.junit.iter().try_for_each(|path| write(path, &xml))
+    }
+
+    /// Adds to a result what its line has beyond its run. Each line has what the controls have found, since `merge` may get any part of them.
+    fn complete(&self, swept: &mut SeedResult, controls: Option<&Controls>) {
+        swept.build = self.resume.then(this_build);
+        if let Some((tested, controls)) = swept.tested.as_mut().zip(controls) {
+            tested.claims.extend(&controls.claims);
+        }
+        if let Some(file) = &self.json {
+            result_lines::make_portable(swept, file);
+        }
     }
 
     fn seeds(&self, before_fix: Option<&EarlierSweep>) -> Range<u64> {
@@ -283,12 +296,13 @@ impl Testbed<'_> {
         warn_of_refused_choices(mode);
         (args.artifacts.iter()).try_for_each(|folder| super::try_folder(folder))?;
         let Earlier { sum, done, lines } = earlier(args, generator)?;
-        let bar =
-            progress(((seeds.end - seeds.start) / args.shard.of).min(needed.unwrap_or(u64::MAX)));
+        let controls = OnceLock::new();
+        let count = (seeds.end - seeds.start) / args.shard.of;
+        let bar = progress(count.min(needed.unwrap_or(u64::MAX)));
         let shared = Mutex::new((sum, lines, None));
         let take = |mut swept: SeedResult| {
             let (sum, lines, broken) = &mut *lock(&shared);
-            swept.build = args.resume.then(this_build);
+            args.complete(&mut swept, controls.get());
             bar.inc(1);
             sum.add(&swept, &goals);
             let is_decided =
@@ -303,19 +317,22 @@ impl Testbed<'_> {
                 false => ControlFlow::Continue(()),
             }
         };
-        let is_known = |seed| {
-            before_fix
-                .as_ref()
-                .is_some_and(|it| it.seeds.contains(&seed))
-        };
-        let is_done = |seed| done.contains_key(&seed) || is_known(seed);
+        let known = before_fix.as_ref().map_or(0..0, |it| it.seeds.clone());
+        let is_done = |seed| done.contains_key(&seed) || known.contains(&seed);
         let part = Seeds {
             shard: args.shard,
             is_done: &is_done,
             is_interrupted: &interrupt::asked,
             ..Seeds::new(seeds.clone(), threads(args.jobs))
         };
-        let work = || sweep::sweep(generator, &part, take);
+        let work = || {
+            let found = Controls::of_sweep(generator, part.threads)?;
+            let lines = controls.get_or_init(|| found).lines();
+            lock(&shared).0.controls = lines
+                .filter(|_| mode.sweeps_files() || args.verbose)
+                .collect();
+            sweep::sweep(generator, &part, take)
+        };
         interrupt::abandonable(work, |ended| {
             // The lock keeps abandoned runs out.
             let (sum, _, broken) = &*lock(&shared);
@@ -328,11 +345,8 @@ impl Testbed<'_> {
             let code = before_fix
                 .as_ref()
                 .map_or(code, |it| it.conclude(sum.held(), code));
-            args.write_junit(
-                (code, &sum.words(&goals), bar.elapsed().as_secs_f64()),
-                &failures,
-                write,
-            )?;
+            let seconds = bar.elapsed().as_secs_f64();
+            args.write_junit((code, &sum.words(&goals), seconds), &failures, write)?;
             Ok(code)
         })
     }

@@ -244,6 +244,7 @@ impl Container {
             binary: start.digest,
             runtime: program.identity().runtime.clone(),
             processor: program.identity().processor.clone(),
+            ..Identity::default()
         };
         Ok(Command {
             words: start.words,

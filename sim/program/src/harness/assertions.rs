@@ -6,9 +6,11 @@ use std::fmt::Display;
 use netsplit::{NodeId, Span, Violation};
 use netsplit_testbed::Source;
 use netsplit_testbed::run::Run;
+use netsplit_testbed::run::claims::{ClaimKind, Evidence};
 use netsplit_testbed::run::tested::{Properties, PropertyKind};
 use netsplit_workloads::CheckOptions;
 use serde::Deserialize;
+use serde::de::IgnoredAny;
 use serde_json::Value;
 
 use crate::output::{Lines, each_line, trace_note};
@@ -22,6 +24,10 @@ pub(crate) const HISTORY: &str = "history";
 pub(crate) const EVENT_PREFIX: &str = "sometimes: ";
 /// The key of the line by which a guest asks for so many seconds without faults.
 pub(crate) const STOP_FAULTS: &str = "netsplit_stop_faults";
+
+/// The SDK for Go reports this as false in every program that is built without cgo. It is about the instrumentation that Antithesis
+/// needs, and says nothing of the system.
+const OF_THE_SDK: &str = "Go application under test compiled with CGO enabled";
 
 const LONGEST_MESSAGE: usize = 200;
 const LONGEST_DETAILS: usize = 2000;
@@ -78,6 +84,17 @@ pub(crate) struct Assertions {
     history: Vec<u8>,
 }
 
+/// Adds output, and returns the lines that it completes. A last line that is whole JSON needs no line end.
+fn whole_values(lines: &mut Lines, more: Vec<u8>) -> Vec<u8> {
+    let mut whole = lines.complete(more);
+    let rest = lines.rest().trim_ascii();
+    let mut values = serde_json::Deserializer::from_slice(rest).into_iter::<IgnoredAny>();
+    if rest.ends_with(b"}") && values.all(|value| value.is_ok()) {
+        whole.extend(lines.complete(b"\n".into()));
+    }
+    whole
+}
+
 impl Assertion {
     /// Its kind, and whether it has held, if it was evaluated.
     fn outcome(&self) -> (PropertyKind, Option<bool>) {
@@ -126,7 +143,10 @@ impl Assertions {
         }
         let ([lines, operations], [of_lines, of_operations]) =
             (reports, self.partial.entry(node).or_default());
-        let (lines, operations) = (of_lines.complete(lines), of_operations.complete(operations));
+        let (lines, operations) = (
+            whole_values(of_lines, lines),
+            whole_values(of_operations, operations),
+        );
         match self.history.len() + operations.len() > MOST_HISTORY_BYTES {
             true => {
                 self.unreadable = Some(format!(
@@ -138,33 +158,37 @@ impl Assertions {
         }
         let mut reported = Vec::new();
         for line in each_line(&lines).filter(|line| !line.is_empty()) {
-            match self.take_line(place, line) {
-                Ok(found) => reported.extend(found),
-                Err(why) => {
-                    let why = || {
-                        format!(
-                            "{place} wrote a line for the SDK that cannot be read ({why}): {}",
-                            printable(line, 300)
-                        )
-                    };
-                    self.unreadable.get_or_insert_with(why);
+            // Writers that end no line leave several values in one.
+            for value in serde_json::Deserializer::from_slice(line).into_iter::<Value>() {
+                match value.and_then(|value| self.take_value(place, &value)) {
+                    Ok(found) => reported.extend(found),
+                    Err(why) => self.refuse(place, line, &why),
                 }
             }
         }
         reported
     }
 
-    /// Drops the line that a guest has not ended before it went down.
+    fn refuse(&mut self, place: &dyn Display, line: &[u8], why: &dyn Display) {
+        let text = || {
+            format!(
+                "{place} wrote a line for the SDK that cannot be read ({why}): {}",
+                printable(line, 300)
+            )
+        };
+        self.unreadable.get_or_insert_with(text);
+    }
+
+    /// Drops the part of a value that a guest has written before it went down.
     pub(crate) fn end_life(&mut self, node: NodeId) {
         self.partial.remove(&node);
     }
 
-    fn take_line(
+    fn take_value(
         &mut self,
         place: &dyn Display,
-        line: &[u8],
+        object: &Value,
     ) -> serde_json::Result<Option<Reported>> {
-        let object: Value = serde_json::from_slice(line)?;
         self.has_lines = true;
         self.is_set_up |= object.get("antithesis_setup").is_some();
         if let Some(seconds) = object[STOP_FAULTS].as_f64() {
@@ -174,7 +198,10 @@ impl Assertions {
             ))));
         }
         let Some(assertion) = object.get("antithesis_assert") else {
-            trace_note(format_args!("reports {}", printable(line, 300)));
+            trace_note(format_args!(
+                "reports {}",
+                printable(object.to_string(), 300)
+            ));
             return Ok(None);
         };
         let assertion = Assertion::deserialize(assertion)?;
@@ -183,6 +210,9 @@ impl Assertions {
         } else {
             &assertion.message
         };
+        if message == OF_THE_SDK {
+            return Ok(None);
+        }
         let (message, (kind, holds)) = (printable(message, LONGEST_MESSAGE), assertion.outcome());
         self.note(&message, kind, holds);
         let Some(holds) = holds else {
@@ -223,12 +253,22 @@ impl Assertions {
             return true;
         }
         run.unknown.extend(self.unreadable.clone());
-        let has_history = !self.history.is_empty() && self.check_history(run, model);
+        let evidence = match (self.history.is_empty(), model) {
+            (true, "") => return self.properties.has_evidence(),
+            (true, _) => Evidence::Lacking(format!(
+                "no guest has written an operation to $NETSPLIT_HISTORY, so `{model}` was not checked"
+            )),
+            (false, _) => self.check_history(run, model),
+        };
+        let has_history = evidence.count() > 0;
+        run.tested
+            .of_mode
+            .add(ClaimKind::History, HISTORY, evidence);
         has_history || self.properties.has_evidence()
     }
 
-    /// Returns whether the history has judged anything.
-    fn check_history(&self, run: &mut Run, model: &str) -> bool {
+    /// Returns the operations that could have violated the model.
+    fn check_history(&self, run: &mut Run, model: &str) -> Evidence {
         let source = Source::new("$NETSPLIT_HISTORY", String::from_utf8_lossy(&self.history));
         let mut options = CheckOptions::default();
         options.model = netsplit_workloads::find(model).ok();
@@ -239,7 +279,7 @@ impl Assertions {
                     "the history that the guests wrote cannot be read: {}",
                     error.in_one_line()
                 ));
-                return true;
+                return Evidence::Count(0);
             }
         };
         let findings = report.findings();
@@ -271,6 +311,56 @@ impl Assertions {
             .filter(|_| !findings.is_violated() && !findings.lacks_evidence);
         run.unknown
             .extend(unknown.map(|why| format!("{HISTORY}: {why}")));
-        !findings.lacks_evidence
+        let lack = findings
+            .unknown
+            .as_ref()
+            .filter(|_| findings.lacks_evidence);
+        Evidence::unless(
+            lack.map(|why| format!("the history that the guests wrote proves nothing: {why}")),
+            findings.judged,
+        )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The number of failures that a guest reports by these writes.
+    fn failures(writes: &[&str]) -> usize {
+        let mut assertions = Assertions::default();
+        let take = |text: &&str| {
+            assertions.take(
+                (NodeId::server(1), &"n1"),
+                [text.as_bytes().into(), Vec::new()],
+            )
+        };
+        let count = writes
+            .iter()
+            .flat_map(take)
+            .filter(|it| matches!(it, Reported::Failure(_)))
+            .count();
+        assert_eq!(assertions.unreadable, None);
+        count
+    }
+
+    fn false_always(message: &str) -> String {
+        format!(
+            r#"{{"antithesis_assert":{{"assert_type":"always","message":"{message}","condition":false}}}}"#
+        )
+    }
+
+    #[test]
+    fn assertion_counts_once_however_its_writes_end() {
+        let line = false_always("m");
+        let (first, rest) = line.split_at(line.len() - 1);
+        assert_eq!(failures(&[&line]), 1);
+        assert_eq!(failures(&[first, rest, "\n"]), 1);
+        assert_eq!(failures(&[&format!("{line}{line}")]), 2);
+    }
+
+    #[test]
+    fn report_of_the_sdk_about_its_own_build_fails_nothing() {
+        assert_eq!(failures(&[&false_always(OF_THE_SDK), "\n"]), 0);
     }
 }

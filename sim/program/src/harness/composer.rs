@@ -1,4 +1,4 @@
-//! Decides which test command starts when. It knows no guest: the nodes ask it, and tell it what has ended.
+//! Decides which test command starts when, and which one has run for too long. It knows no guest: the nodes ask it, and tell it what has ended.
 
 use std::collections::BTreeSet;
 
@@ -6,22 +6,16 @@ use netsplit::{NodeId, Span, Time};
 use netsplit_testbed::random::{Key, Purpose, Stream};
 
 use super::commands::Kind;
+use super::selection::{Selection, Test, choose};
 
 /// The most parallel drivers that run at once.
 const MOST_PARALLEL: usize = 3;
 /// The time between two starts of drivers is at most that of one of these, by the seed.
 const LONGEST_GAPS: [Span; 3] = [Span::millis(500), Span::secs(1), Span::secs(2)];
-
-/// A test command of a node.
-#[derive(Clone)]
-pub(crate) struct Test {
-    pub(crate) node: NodeId,
-    /// Its index among those of the node.
-    pub(crate) index: usize,
-    pub(crate) template: String,
-    pub(crate) kind: Kind,
-    pub(crate) name: String,
-}
+/// The start and each command get so many times the `recovery`. By default that is five minutes, for which Antithesis waits for a setup.
+pub(crate) const PATIENCE: u64 = 5;
+/// After faults a command may take so many times as long as without them.
+const SLOWDOWN: u64 = 4;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Stage {
@@ -43,29 +37,50 @@ pub(crate) struct Situation<'a> {
     pub(crate) now: Time,
     /// Whether all servers have started, and the setup is over.
     pub(crate) has_started: bool,
-    /// Whether a guest is expected to say that the system is set up, and has not.
-    pub(crate) awaits_signal: bool,
+    /// For how long to wait for a guest to say that the system is set up; zero once one has.
+    pub(crate) signal_patience: Span,
     /// The servers that are down or not ready.
     pub(crate) unready: &'a BTreeSet<NodeId>,
+    /// Whether the last command runs even if they stay so.
+    pub(crate) checks_anyway: bool,
+    /// How long a command takes without faults; none if it does not end.
+    pub(crate) calm_time: &'a dyn Fn(&Test) -> Option<Span>,
+}
+
+/// Why a command is killed.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Kill {
+    /// It may be: the file accepts that, or an `eventually_` command is due, which does not depend on it.
+    Allowed,
+    /// It does not end without faults either.
+    NeverEnds,
+    /// It ends within the first time without faults, and has now had the second since the last fault.
+    Hangs(Span, Span),
+}
+
+/// A command that runs, or is about to.
+struct Running {
+    test: Test,
+    /// Whether its node has started it.
+    is_taken: bool,
+    kill: Option<Kill>,
 }
 
 pub(crate) struct Composer {
     pub(crate) stage: Stage,
     /// When the stage began.
     since: Time,
-    /// Whether the system was not set up in time.
-    pub(crate) is_overdue: bool,
-    /// The commands that this run has chosen.
-    tests: Vec<Test>,
-    /// Those that run or are about to, each with whether its node has taken it.
-    running: Vec<(Test, bool)>,
+    /// What has kept the system from being set up in time, if anything has.
+    pub(crate) overdue: Option<String>,
+    selection: Selection,
+    /// The names of the commands that have been started.
+    started: BTreeSet<String>,
+    running: Vec<Running>,
     /// The driver that starts next, as soon as it may.
     next: Option<Test>,
     next_at: Time,
     /// Whether a command has not ended by itself.
     has_killed: bool,
-    /// Whether all commands that run are to be killed.
-    pub(crate) kills: bool,
     longest_gap: Span,
     phase: Span,
     recovery: Span,
@@ -73,98 +88,126 @@ pub(crate) struct Composer {
 }
 
 impl Composer {
-    /// For a run with a fault phase and a recovery of these lengths.
-    pub(crate) fn new(seed: u64, tests: Vec<Test>, [phase, recovery]: [Span; 2]) -> Composer {
+    /// For a run with a fault phase and a recovery of these lengths. With a `focus`, the run is only to time the command of that name.
+    pub(crate) fn new(
+        seed: u64,
+        (tests, focus): (Vec<Test>, Option<&str>),
+        [phase, recovery]: [Span; 2],
+    ) -> Composer {
         let mut draws = Key::new(seed, Purpose::Workload(u32::MAX - 1)).stream();
-        let mut composer = Composer {
+        let longest_gap = LONGEST_GAPS[draws.next_draw().below(LONGEST_GAPS.len() as u64) as usize];
+        let mut selection = match focus {
+            Some(name) => Selection::around(name, tests, &mut draws),
+            None => Selection::of_seed(seed, tests, &mut draws),
+        };
+        Composer {
             stage: Stage::Starting,
             since: Time::ZERO,
-            is_overdue: false,
-            tests,
+            overdue: None,
+            next: selection.singleton.take(),
+            selection,
+            started: BTreeSet::new(),
             running: Vec::new(),
-            next: None,
             next_at: Time::ZERO,
             has_killed: false,
-            kills: false,
-            longest_gap: LONGEST_GAPS[draws.next_draw().below(LONGEST_GAPS.len() as u64) as usize],
+            longest_gap,
             phase,
             recovery,
             draws,
-        };
-        let template = composer.choose(|_| true).map(|test| test.template);
-        composer
-            .tests
-            .retain(|test| Some(&test.template) == template.as_ref());
-        let driver = composer.choose(|test| is_driver(test.kind));
-        let singleton = driver.filter(|test| test.kind == Kind::Singleton);
-        composer.tests.retain(|test| {
-            test.kind != Kind::Singleton && (singleton.is_none() || !is_driver(test.kind))
-        });
-        composer.next = singleton;
-        composer
+        }
     }
 
+    /// A repeated command that fits, and one that has not run yet if there is any.
     fn choose(&mut self, fits: impl Fn(&Test) -> bool) -> Option<Test> {
-        let all = Vec::from_iter(self.tests.iter().filter(|test| fits(test)));
-        all.get(self.draws.next_draw().below(all.len().max(1) as u64) as usize)
-            .copied()
-            .cloned()
+        let (tests, started) = (&self.selection.repeated, &self.started);
+        choose(tests, &mut self.draws, |test| {
+            fits(test) && !started.contains(&test.name)
+        })
+        .or_else(|| choose(tests, &mut self.draws, &fits))
     }
 
     fn count(&self, fits: impl Fn(Kind) -> bool) -> usize {
         self.running
             .iter()
-            .filter(|(test, _)| fits(test.kind))
+            .filter(|running| fits(running.test.kind))
             .count()
+    }
+
+    fn start(&mut self, test: Option<Test>) {
+        if let Some(test) = test {
+            self.started.insert(test.name.clone());
+            self.running.push(Running {
+                test,
+                is_taken: false,
+                kill: None,
+            });
+        }
     }
 
     fn enter(&mut self, stage: Stage, now: Time, first: Option<Test>) {
         (self.stage, self.since) = (stage, now);
-        self.running.extend(first.map(|test| (test, false)));
+        self.start(first);
     }
 
     /// Goes on as far as the situation allows, by at most one stage.
     pub(crate) fn advance(&mut self, situation: &Situation<'_>) {
         let (now, waited) = (situation.now, situation.now.since(self.since));
         match self.stage {
-            Stage::Starting
-                if situation.has_started
-                    && (!situation.awaits_signal || waited > self.recovery) =>
-            {
-                let first = self.choose(|test| test.kind == Kind::First);
+            Stage::Starting if situation.has_started && waited >= situation.signal_patience => {
+                let first = self.selection.first.take();
                 self.enter(Stage::Preparing, now, first);
             }
             Stage::Preparing if self.running.is_empty() => self.enter(Stage::Driving, now, None),
-            Stage::Starting | Stage::Preparing if waited > self.recovery * 2 => {
-                (self.is_overdue, self.kills) = (true, true);
+            Stage::Starting | Stage::Preparing if waited > self.recovery * PATIENCE => {
+                self.overdue = Some(
+                    self.late_command()
+                        .unwrap_or_else(|| "the servers are not ready".to_owned()),
+                );
+                self.running
+                    .iter_mut()
+                    .for_each(|running| running.kill = Some(Kill::Allowed));
                 self.enter(Stage::Done, now, None);
             }
-            Stage::Driving if waited >= self.phase => {
-                let last =
-                    self.choose(|test| [Kind::Eventually, Kind::Finally].contains(&test.kind));
-                self.kills = last
-                    .as_ref()
-                    .is_some_and(|test| test.kind == Kind::Eventually);
-                self.next = last;
-                self.enter(Stage::Draining, now, None);
-            }
+            Stage::Driving if waited >= self.phase => self.enter(Stage::Draining, now, None),
             Stage::Driving if now >= self.next_at => self.drive(situation),
-            Stage::Draining => {
-                // The other half of the recovery is for the last command.
-                let is_late = waited >= self.recovery / 2;
-                self.kills |= is_late;
-                if self.running.is_empty() && (is_late || situation.unready.is_empty()) {
-                    let last = self
-                        .next
-                        .take()
-                        .filter(|test| test.kind == Kind::Eventually || !self.has_killed);
-                    let last = last.or_else(|| self.choose(|test| test.kind == Kind::Eventually));
-                    self.kills = false;
-                    self.enter(Stage::Checking, now, last);
+            Stage::Draining if self.running.is_empty() => {
+                if situation.unready.is_empty()
+                    || situation.checks_anyway && waited >= self.recovery / 2
+                {
+                    let Selection { last, fallback, .. } = std::mem::take(&mut self.selection);
+                    let may_run = |test: &Test| test.kind == Kind::Eventually || !self.has_killed;
+                    self.enter(Stage::Checking, now, last.filter(may_run).or(fallback));
                 }
             }
             Stage::Checking if self.running.is_empty() => self.enter(Stage::Done, now, None),
+            Stage::Draining | Stage::Checking => self.limit(waited, situation),
             _ => {}
+        }
+    }
+
+    /// Marks the commands that have had their time. They have run for `waited` without faults.
+    fn limit(&mut self, waited: Span, situation: &Situation<'_>) {
+        let is_draining = self.stage == Stage::Draining;
+        let is_eventually_due = self
+            .selection
+            .last
+            .as_ref()
+            .is_some_and(|last| last.kind == Kind::Eventually);
+        for Running { test, kill, .. } in self
+            .running
+            .iter_mut()
+            .filter(|running| running.kill.is_none())
+        {
+            if test.may_be_killed && (is_draining || waited >= self.recovery) {
+                *kill = Some(Kill::Allowed);
+            } else if waited >= self.recovery {
+                *kill = match (situation.calm_time)(test) {
+                    None if is_eventually_due => Some(Kill::Allowed),
+                    None => Some(Kill::NeverEnds),
+                    Some(calm) => (waited >= (self.recovery * PATIENCE).max(calm * SLOWDOWN))
+                        .then_some(Kill::Hangs(calm, waited)),
+                };
+            }
         }
     }
 
@@ -185,11 +228,12 @@ impl Composer {
                         && drivers == parallel
                         && drivers < MOST_PARALLEL)
         };
-        self.running
-            .extend(self.next.take_if(may_start).map(|test| (test, false)));
-        if self.count(|kind| kind == Kind::Anytime) == 0 && self.draws.next_draw().below(2) == 0 {
+        let driver = self.next.take_if(may_start);
+        self.start(driver);
+        if self.count(|kind| kind == Kind::Anytime) == 0 {
+            let is_due = self.draws.next_draw().below(2) == 0;
             let check = self.choose(|test| test.kind == Kind::Anytime && is_up(test));
-            self.running.extend(check.map(|test| (test, false)));
+            self.start(check.filter(|test| is_due || !self.started.contains(&test.name)));
         }
         self.next_at =
             situation.now + Span::nanos(self.draws.next_draw().below(self.longest_gap.as_nanos()));
@@ -200,19 +244,27 @@ impl Composer {
         let own = self
             .running
             .iter_mut()
-            .filter(|(test, _)| test.node == node);
-        own.filter_map(|(test, is_taken)| {
-            (!std::mem::replace(is_taken, true)).then_some(test.index)
+            .filter(|running| running.test.node == node);
+        own.filter_map(|running| {
+            (!std::mem::replace(&mut running.is_taken, true)).then_some(running.test.index)
         })
         .collect()
     }
 
+    /// Why a command of a node is to be killed, if it is.
+    pub(crate) fn kill(&self, node: NodeId, index: usize) -> Option<Kill> {
+        self.running
+            .iter()
+            .find(|running| (running.test.node, running.test.index) == (node, index))?
+            .kill
+    }
+
     /// Notes the end of one copy of a command.
     pub(crate) fn on_end(&mut self, node: NodeId, index: usize, is_killed: bool) {
-        let place = self
-            .running
-            .iter()
-            .position(|(test, is_taken)| *is_taken && (test.node, test.index) == (node, index));
+        let is_it = |running: &Running| {
+            running.is_taken && (running.test.node, running.test.index) == (node, index)
+        };
+        let place = self.running.iter().position(is_it);
         place.map(|place| self.running.remove(place));
         self.has_killed |= is_killed;
     }
@@ -221,20 +273,38 @@ impl Composer {
     pub(crate) fn on_down(&mut self, node: NodeId) {
         self.has_killed |= self
             .running
-            .extract_if(.., |(test, _)| test.node == node)
+            .extract_if(.., |running| running.test.node == node)
             .count()
             > 0;
     }
 
+    /// Whether a command runs on after the fault phase.
+    pub(crate) fn is_busy_after_faults(&self) -> bool {
+        self.stage > Stage::Driving && self.running.iter().any(|running| running.kill.is_none())
+    }
+
+    /// Whether a command of this name has been started.
+    pub(crate) fn has_started(&self, name: &str) -> bool {
+        self.started.contains(name)
+    }
+
+    fn late_command(&self) -> Option<String> {
+        Some(format!(
+            "the test command `{}` has not ended",
+            self.running.first()?.test.name
+        ))
+    }
+
     /// What keeps the run from its end, if anything does.
     pub(crate) fn unfinished(&self) -> Option<String> {
-        match self.running.first() {
-            _ if self.stage == Stage::Done => None,
-            Some((test, _)) => Some(format!("the test command `{}` has not ended", test.name)),
-            None => {
-                (!self.tests.is_empty()).then(|| "the last test command has not run".to_owned())
-            }
-        }
+        let last = self
+            .selection
+            .last
+            .as_ref()
+            .map(|_| "the last test command has not run".to_owned());
+        self.late_command()
+            .or(last)
+            .filter(|_| self.stage != Stage::Done)
     }
 }
 
@@ -264,11 +334,12 @@ mod tests {
             index,
             template: String::new(),
             kind: *kind,
-            name: String::new(),
+            name: index.to_string(),
+            may_be_killed: false,
         };
         let mut composer = Composer::new(
             seed,
-            KINDS.iter().enumerate().map(test).collect(),
+            (KINDS.iter().enumerate().map(test).collect(), None),
             [Span::secs(10), Span::secs(20)],
         );
         let (mut running, mut starts, mut now) =
@@ -278,7 +349,9 @@ mod tests {
             composer.advance(&Situation {
                 now,
                 has_started: true,
-                awaits_signal: false,
+                signal_patience: Span::ZERO,
+                checks_anyway: false,
+                calm_time: &|_| None,
                 unready: &BTreeSet::new(),
             });
             for index in composer.take_due(node) {
@@ -288,12 +361,20 @@ mod tests {
                 ));
                 running.push((index, now + Span::millis(1500)));
             }
-            let kills = composer.kills;
             running
-                .extract_if(.., |(_, end)| kills || *end <= now)
-                .for_each(|(index, _)| composer.on_end(node, index, kills));
+                .extract_if(.., |(_, end)| *end <= now)
+                .for_each(|(index, _)| composer.on_end(node, index, false));
         }
         starts
+    }
+
+    #[test]
+    fn first_seeds_run_every_command() {
+        let tests = KINDS.map(|kind| (String::new(), format!("{kind:?}"), kind));
+        let seeds = crate::harness::selection::seeds_to_run_all(&tests) as u64;
+        let seen = Vec::from_iter((0..seeds).flat_map(starts).map(|start| start.0));
+        assert_eq!(seeds, 2);
+        assert!(KINDS.iter().all(|kind| seen.contains(kind)), "{seen:?}");
     }
 
     #[test]

@@ -3,3 +3,4 @@
 pub(crate) mod assertions;
 pub(crate) mod commands;
 pub(crate) mod composer;
+pub(crate) mod selection;

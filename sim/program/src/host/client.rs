@@ -1,4 +1,4 @@
-//! A client of real servers. Each has a server of its own. After an operation without success it asks a random other one, and
+//! A client of real servers. Each has a server of its own, or several in turn if there are fewer clients than servers. After an operation without success it asks a random other one, and
 //! now and then goes back: a server that is cut off must still be asked, or its stale answers would never be seen.
 //!
 //! It never repeats a request, since it cannot know whether that is safe. The first client also runs the commands of the setup.
@@ -32,7 +32,7 @@ use crate::output::trace_exchange;
 use crate::system::description::{Description, Nodes};
 use crate::system::mode::{System, Timer, VALID_RESPONSE};
 use crate::system::options::TimesFrom;
-use crate::system::shared::{Run, Shared};
+use crate::system::shared::{Aim, Run, Shared};
 
 const POLL_INTERVAL: Span = Span::millis(20);
 /// Time from an operation without success to the next request.
@@ -67,6 +67,8 @@ pub(crate) struct Client {
     links: Links,
     /// The server that it asks next.
     server: NodeId,
+    /// How often it has gone on to the next of its own servers.
+    turns: usize,
     /// The server of its last operation.
     asked: NodeId,
     /// The same, if that operation is for no other.
@@ -151,7 +153,7 @@ impl Client {
         if server.is_none()
             && (self.draws.next_draw().below(OPERATIONS_AWAY) == 0 || self.stays(run))
         {
-            self.server = own_server(&system, self.me);
+            self.server = self.next_own_server(run);
         }
         (self.asked, self.named_server) = (server.unwrap_or(self.server), server);
         run.evidence.begin(&call);
@@ -166,6 +168,18 @@ impl Client {
         }
         self.call(run, now, None, out);
         self.run_program(run, now, out);
+    }
+
+    /// The server to which it goes back. A trial of the requests stays at one, since servers may differ.
+    fn next_own_server(&mut self, run: &Run) -> NodeId {
+        let (asked, clients) = (
+            &self.system.asked,
+            run.nodes.len() - self.system.servers.len(),
+        );
+        if clients < asked.len() && run.aim != Aim::Requests && !self.stays(run) {
+            self.turns += 1;
+        }
+        asked[(self.me.number() as usize - 1 + self.turns * clients) % asked.len()]
     }
 
     /// Whether it is one of the readers, and has been served. They ask another server only after a failure.
@@ -260,6 +274,7 @@ impl Client {
             if let Some(examples) = run.evidence.examples.as_mut().filter(|_| is_example) {
                 examples.add(call, &outcome, format!("to `{}` {text}", self.sent));
             }
+            *run.answers.entry(self.asked).or_default() += u64::from(!effects.is_unanswered);
             out.disarm(Timer::Timeout);
             run.calls.0.learn(me.number() as usize - 1, call, &outcome);
             if self.tell_observers(run, (*op, call), &outcome, out) {
@@ -411,6 +426,7 @@ impl Process for Client {
             shared,
             links: Links::new(me, of_links),
             server: own_server(&system, me),
+            turns: 0,
             asked: own_server(&system, me),
             named_server: None,
             held: None,

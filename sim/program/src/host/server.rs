@@ -1,6 +1,8 @@
 //! A real server as a process of the world: it is installed and started, tells its role by its log, and ends.
 
 mod checks;
+mod crashes;
+mod exit;
 mod harness;
 mod operations;
 
@@ -13,21 +15,22 @@ use netsplit::{
     Config, Damage, DiskError, Incarnation, Input, InvariantViolation, MachineEvent, NodeId, Now,
     Outbox, Process, Span, Time,
 };
-use netsplit_supervisor::{CommandId, Ending};
+use netsplit_supervisor::CommandId;
 use netsplit_testbed::random::{Key, Purpose, Stream};
 
+use self::crashes::Symptoms;
+use self::exit::backoff;
 use self::harness::{POLL_INTERVAL, RunningTest};
 use super::hosted::{Hosted, clock};
 use super::links::{Links, Owner};
 use super::storage::{Storage, Written};
-use crate::container::service::Restart;
 use crate::output::{Lines, each_line, trace_note};
 use crate::system::description::Description;
 use crate::system::installation::Installation;
-use crate::system::mode::{EXITS, IS_READY, KEEPS_RUNNING, STARTS, System, Timer};
+use crate::system::mode::{IS_READY, STARTS, System, Timer};
 use crate::system::options::FileSystem;
 use crate::system::shared::{Run, Shared, world_time};
-use crate::text::{joined, printable};
+use crate::text::printable;
 
 /// A line of a log is cut here, so that output without line ends fills no memory.
 const LONGEST_LINE: usize = 1 << 16;
@@ -35,14 +38,6 @@ const LONGEST_LINE: usize = 1 << 16;
 const WAITING_INTERVAL: Span = Span::millis(100);
 /// A server that has exited so often with a damaged disk stays down, as after systemd's `StartLimitBurst`.
 const MOST_DAMAGED_STARTS: u32 = 5;
-
-/// A container that has run for so long starts again at once.
-const STEADY_AFTER: Span = Span::secs(10);
-
-/// The time from the last of so many exits in a row to the next start. It doubles as under Docker, but only to 6.4s, which a recovery outlasts.
-fn backoff(exits: u32) -> Span {
-    Span::millis(50 << exits.min(7))
-}
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 enum Phase {
@@ -78,6 +73,7 @@ pub(crate) struct Server {
     has_listened: bool,
     /// Whether its disk has refused a write or a sync in this life.
     has_disk_error: bool,
+    symptoms: Symptoms,
     draws: Stream,
 }
 
@@ -113,7 +109,7 @@ impl Server {
                 .call((), |real, ()| real.directory.follow_ext4());
         }
         if storage.is_damaged {
-            run.claims.forget(self.me);
+            run.statements.forget(self.me);
         }
         if storage.damaged_exits >= MOST_DAMAGED_STARTS {
             out.stop("it does not start with its damaged disk");
@@ -238,6 +234,8 @@ impl Server {
         for (stream, bytes) in [output.stdout, output.stderr].into_iter().enumerate() {
             self.read_log(run, stream, bytes, output.ending.is_some(), out);
         }
+        self.symptoms.add_missing(output.missing_programs);
+        self.judge_crashes(run, &output.crashes);
         self.end_operations(run, output.ended_commands, out);
         if self.installation.container.is_some() && !self.has_listened {
             self.has_listened = self
@@ -294,6 +292,7 @@ impl Server {
             self.installation.clone(),
         );
         for line in each_line(&lines).map(String::from_utf8_lossy) {
+            self.symptoms.read(&line);
             for pattern in &installation.patterns {
                 let is_needless = pattern.event == IS_READY && !self.is_starting();
                 if is_needless || !pattern.regex.is_match(&line) {
@@ -315,73 +314,6 @@ impl Server {
         }
         if let Some(hosted) = self.hosted.as_mut().filter(|_| !lines.is_empty()) {
             hosted.log.add(lines);
-        }
-    }
-
-    fn on_end(&mut self, run: &mut Run, ending: &Ending, out: &mut Outbox<System>) {
-        let hosted = self.hosted.take();
-        let log = hosted
-            .map(|it| it.end(run, &mut self.links, out))
-            .unwrap_or_default();
-        let (me, is_clean) = (self.me, *ending == Ending::Exit(0));
-        self.role = None;
-        if self.is_asked_to_stop {
-            return self.links.stop("was asked to stop", out);
-        }
-        if let (Phase::Starting(index), true) = (self.phase, self.is_installing()) {
-            if !is_clean {
-                let words = joined(&self.installation.commands[index].words, " ");
-                return run.fail(
-                    KEEPS_RUNNING,
-                    format!("`{}` on {me} {ending}{log}", printable(words, 200)),
-                );
-            }
-            self.phase = Phase::Starting(index + 1);
-            return out.arm(Timer::Wake(Owner::Main), Span::nanos(1));
-        }
-        out.note(EXITS);
-        run.complaints.insert(me, format!("{me} {ending}{log}"));
-        run.composer
-            .iter_mut()
-            .for_each(|composer| composer.on_down(me));
-        let is_starting = self.is_starting();
-        let restart = self
-            .system
-            .services
-            .get(&me)
-            .map_or(Restart::Never, |service| service.restart);
-        let is_job = self.installation.container.is_some() && !self.has_listened;
-        match run.storages.get_mut(&me) {
-            _ if *ending == Ending::EndlessLoop => {
-                run.fail(KEEPS_RUNNING, format!("{me} {ending}{log}"));
-            }
-            _ if self.has_disk_error => self.links.stop("exited after an error of its disk", out),
-            _ if self.is_ended_by_operator(ending) => self.links.stop("ended after a signal", out),
-            _ if restart == Restart::Always || restart == Restart::OnFailure && !is_clean => {
-                let (count, last) = run.exits.entry(me).or_default();
-                let is_in_a_row = world_time().since(*last) < backoff(*count) + STEADY_AFTER;
-                (*count, *last) = (if is_in_a_row { *count + 1 } else { 1 }, world_time());
-                self.links.stop("exited", out);
-            }
-            _ if is_clean && is_job => {
-                self.phase = Phase::Left;
-                run.completed.insert(me);
-                run.on_ready(me);
-            }
-            _ if is_clean && !is_starting => {
-                self.phase = Phase::Left;
-                run.quitters.extend((!run.has_commanded).then_some(me));
-            }
-            Some(storage) if storage.is_damaged => {
-                storage.damaged_exits += 1;
-                self.links.stop("exited with a damaged disk", out);
-            }
-            _ if self.system.class(me).may_exit => self.links.stop("exited", out),
-            _ if is_clean && !run.ready.contains(&me) => {
-                let hint = "before it was ready. A server must stay in the foreground";
-                run.fail(KEEPS_RUNNING, format!("{me} {ending} {hint}{log}"));
-            }
-            _ => run.fail(KEEPS_RUNNING, format!("{me} {ending}{log}")),
         }
     }
 }
@@ -423,6 +355,7 @@ impl Process for Server {
             role: None,
             is_asked_to_stop: false,
             has_disk_error: false,
+            symptoms: Symptoms::default(),
             draws,
         };
         server.follow_address(run, out);
@@ -492,10 +425,13 @@ impl Drop for Server {
             );
             let log = hosted.retire(&mut run);
             if let Some(ports) = ports {
-                run.complaints.insert(
-                    me,
-                    format!("{me} is not ready; it listens at the ports {ports:?}{log}"),
-                );
+                let why = self
+                    .symptoms
+                    .health
+                    .take()
+                    .unwrap_or_else(|| format!("it listens at the ports {ports:?}"));
+                run.complaints
+                    .insert(me, format!("{me} is not ready; {why}{log}"));
             }
         }
     }

@@ -3,6 +3,7 @@
 use netsplit::NodeId;
 use netsplit_checkers::Findings;
 use netsplit_testbed::run::Run;
+use netsplit_testbed::run::claims::Claims;
 
 /// One run, with all that Maelstrom would store of it.
 #[derive(Clone, Debug)]
@@ -10,6 +11,8 @@ use netsplit_testbed::run::Run;
 pub struct Record {
     /// The verdict, the violations and the figures that every mode has.
     pub run: Run,
+    /// Its claims, as one of the scenarios of a test.
+    pub claims: Claims,
     /// The text of `history.edn`.
     pub history: String,
     /// What each node has written to stderr, over all its lives.

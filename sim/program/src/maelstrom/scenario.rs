@@ -11,6 +11,7 @@ use netsplit_format::source::shell_word;
 use netsplit_supervisor::Program;
 use netsplit_testbed::Source;
 use netsplit_testbed::random::Chance;
+use netsplit_testbed::run::tested::Scope;
 use netsplit_testbed::run::{self, Measures, Run, RunOptions, Runnable};
 use netsplit_testbed::scenario::{Scenario, ScenarioError};
 use netsplit_testbed::world::RunResult;
@@ -115,6 +116,7 @@ impl ProgramScenario {
         let options = RunOptions::default().measuring(Measures::Service);
         let mut run = self.scenario.run_in(&session, seed, options);
         let program = self.scenario.program.clone().unwrap_or_default();
+        let claims = run.tested.claims(&self.scenario, Scope::Sweep);
         run.confirm(|| self.runnable().run_plainly(seed));
         let mut session = session.borrow_mut();
         let mut recording = session.recording.take().unwrap_or_default();
@@ -126,6 +128,7 @@ impl ProgramScenario {
         };
         Record {
             run,
+            claims,
             logs: (0..session.setting.nodes as u32).map(log).collect(),
             history: recording.history,
             findings: recording.findings.unwrap_or_default(),

@@ -18,7 +18,8 @@ use crate::container::Files;
 use crate::container::image::Image;
 use crate::container::service::Service;
 use crate::file::{folder_of, invalid, place};
-use crate::harness::commands;
+use crate::harness::commands::{self, TestFile};
+use crate::harness::selection::seeds_to_run_all;
 
 /// What a sweep of a compose file generates, unless its scenario says otherwise: faults that every replicated system should survive.
 const SURVIVES: [&str; 5] = ["partition", "partition_one_way", "clog", "pause", "crash"];
@@ -28,6 +29,8 @@ pub(crate) struct Composed {
     pub(crate) project: Project,
     /// The service of each node of a class, in order. That of a replica has its own names.
     classes: BTreeMap<String, Vec<Service>>,
+    /// The number of seeds that run all its test commands.
+    seeds: usize,
 }
 
 /// The folder in which the relative paths of a scenario begin.
@@ -37,8 +40,8 @@ pub(super) fn home(source: &Source, origin: &str) -> PathBuf {
     folder.canonicalize().unwrap_or(folder)
 }
 
-fn has_tests(image: &Image, service: &Service) -> bool {
-    Files::of(image, service).is_ok_and(|files| !commands::in_root(&files.root).is_empty())
+fn tests_of(image: &Image, service: &Service) -> Vec<TestFile> {
+    Files::of(image, service).map_or(Vec::new(), |files| commands::in_root(&files.root))
 }
 
 fn set_default(document: &mut Document, path: &[&str], value: impl Into<Value>) {
@@ -51,11 +54,14 @@ impl Composed {
     /// Also returns the classes that have test commands.
     fn new(project: Project) -> Result<(Composed, Vec<String>), ScenarioError> {
         let (mut classes, mut testing) = (BTreeMap::<_, Vec<Service>>::new(), Vec::new());
-        let tested = project
+        let tests = project
             .services
             .iter()
-            .map(|service| Ok(has_tests(&*project.image(service)?, service)));
-        let tested = tested.collect::<Result<Vec<_>, ScenarioError>>()?;
+            .map(|service| Ok(tests_of(&*project.image(service)?, service)));
+        let tests = tests.collect::<Result<Vec<_>, ScenarioError>>()?;
+        let tested = Vec::from_iter(tests.iter().map(|tests| !tests.is_empty()));
+        let described = |test: &TestFile| (test.template.clone(), test.name(), test.kind);
+        let seeds = seeds_to_run_all(&Vec::from_iter(tests.iter().flatten().map(described)));
         let of_image = |service: &Service| {
             let name = service
                 .image
@@ -91,19 +97,33 @@ impl Composed {
                     replica
                 }));
         }
-        Ok((Composed { project, classes }, testing))
+        Ok((
+            Composed {
+                project,
+                classes,
+                seeds,
+            },
+            testing,
+        ))
     }
 
     /// The service of each node.
     pub(crate) fn services(&self, names: &Vocabulary) -> BTreeMap<NodeId, Service> {
         let of_class = |class: &netsplit_testbed::scenario::Class| {
-            let (letter, services) = (
-                class.letter,
-                self.classes.get(&*class.name).into_iter().flatten(),
+            let mut services = self.classes.get(&*class.name).cloned().unwrap_or_default();
+            let ids = Vec::from_iter(
+                (1..=services.len() as u32).map(|number| NodeId::new(class.letter, number)),
             );
-            services
-                .zip(1..)
-                .map(move |(service, number)| (NodeId::new(letter, number), service.clone()))
+            // A service that is named like a node of its class is that node.
+            for (place, id) in ids.iter().enumerate() {
+                if let Some(own) = services
+                    .iter()
+                    .position(|service| service.name == id.to_string())
+                {
+                    services.swap(place, own);
+                }
+            }
+            ids.into_iter().zip(services)
         };
         names.servers.iter().flat_map(of_class).collect()
     }
@@ -153,7 +173,7 @@ impl Composed {
         if let Some(count) = counts.and_then(|counts| counts.values().next().cloned()) {
             document.set(&["nodes"], Some(count));
         }
-        set_default(document, &["seeds"], "0..1");
+        set_default(document, &["seeds"], format!("0..{}", self.seeds));
         set_default(document, &["duration"], "10s");
         set_default(document, &["options", "survives"], SURVIVES.to_vec());
         set_default(document, &["options", "times_from"], "setup");
@@ -197,7 +217,9 @@ pub(super) fn complete(
             text(&document, &["options", "nodes", name, key]).filter(|text| !text.is_empty())
         });
         let image = image.and_then(|name| Image::find(&name, &folder).ok());
-        if tests.is_some() || image.is_some_and(|image| has_tests(&image, &Service::default())) {
+        if tests.is_some()
+            || image.is_some_and(|image| !tests_of(&image, &Service::default()).is_empty())
+        {
             testing.push(name.clone());
         }
     }
@@ -240,8 +262,30 @@ const NO_TARGETS: [&str; 8] = [
     "after", "by", "command", "do", "files", "id", "message", "send",
 ];
 
-/// The scenario with the nodes of each service in place of its name, where faults and steps have that.
+/// The scenario [with the names of nodes](with_node_names) if a service is named like a node, and otherwise as it is. Files that are made from it name nodes.
+pub(super) fn with_unambiguous_names(
+    source: &Source,
+    services: &BTreeMap<NodeId, Service>,
+) -> Source {
+    match services
+        .values()
+        .any(|service| service.name.parse::<NodeId>().is_ok())
+    {
+        true => with_node_names(source, services),
+        false => source.clone(),
+    }
+}
+
+/// The scenario with the nodes of each service in place of its name, where faults and steps have that. In a shrunk or generated file,
+/// which has an `origin`, the name of a node is that node.
 pub(super) fn with_node_names(source: &Source, services: &BTreeMap<NodeId, Service>) -> Source {
+    let (mut services, is_derived) = (
+        services.clone(),
+        place(source, &["options", "origin"]).is_some(),
+    );
+    let nodes = Vec::from_iter(services.keys().map(NodeId::to_string));
+    services.retain(|_, service| !(is_derived && nodes.contains(&service.name)));
+    let services = &services;
     fn replace(value: &mut Value, services: &BTreeMap<NodeId, Service>) {
         match value {
             Value::String(text) => {

@@ -19,7 +19,7 @@ use crate::clients::driver::Drivers;
 use crate::clients::table::{Chosen, Table};
 use crate::container::service::Service;
 use crate::file::{error_at, invalid};
-use crate::harness::composer::Test;
+use crate::harness::selection::Test;
 use crate::host::programs::{Command, DIRECTORY};
 use crate::templates::{self, Node, Variables, fixed};
 use crate::values::Words;
@@ -215,9 +215,27 @@ impl Description {
                 .iter()
                 .any(|(id, other)| *id != node && other.hostname.as_ref() == Some(*name))
         };
+        // The name of the node may be that of another service.
+        let of_service = self
+            .services
+            .get(&node)
+            .filter(|_| self.is_name_of_service(&node.to_string()));
+        let of_service = of_service
+            .filter(|service| service.replicas == 1)
+            .map(|service| &service.name);
         own.filter(|name| !is_shared(name))
+            .or(of_service)
             .cloned()
             .unwrap_or_else(|| node.to_string())
+    }
+
+    /// Whether a service has this name, which it then shares with no node.
+    pub(crate) fn is_name_of_service(&self, name: &str) -> bool {
+        let mut names = self
+            .services
+            .values()
+            .flat_map(|service| service.names.iter().chain(&service.hostname));
+        names.any(|own| own == name)
     }
 
     /// The test commands of all servers.
@@ -234,6 +252,7 @@ impl Description {
                         template: file.template.clone(),
                         kind: file.kind,
                         name: file.name(),
+                        may_be_killed: false,
                     }),
             )
         };

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use netsplit::NodeId;
-use netsplit_checkers::claims::Rule;
+use netsplit_checkers::statements::Rule;
 use netsplit_supervisor::SDK_FILE;
 use netsplit_testbed::Source;
 use netsplit_testbed::scenario::{ScenarioError, Vocabulary};

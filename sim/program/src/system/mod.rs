@@ -4,16 +4,22 @@
 //! |---|---|
 //! | `options`, `vocabulary`, `description`, `installation` | what a scenario says, and its checks |
 //! | `base`, `completion` | the key `extends`; the keys that a compose file, an image or test commands imply |
+//! | `inputs` | the variables and mounted files on which a run depends |
 //! | `workload` | the workload and its checkers |
-//! | `evidence`, `trial`, `setup` | whether the requests do what their names say, and the setup has left time for a test |
-//! | `shared` | what the processes of a run share |
+//! | `evidence`, `trial`, `setup`, `calm` | whether the requests do what their names say, and the system starts and is set up in time |
+//! | `claims` | the evidence for servers, checks on logs and test commands |
+//! | `shared`, `composing` | what the processes of a run share; its test commands and assertions |
 //! | `mode`, `scenario`, `sweep`, `any_mode` | the mode; reading, running and generating its scenarios |
 
 mod any_mode;
 mod base;
+mod calm;
+mod claims;
 mod completion;
+mod composing;
 pub(crate) mod description;
 mod evidence;
+mod inputs;
 pub(crate) mod installation;
 pub(crate) mod mode;
 pub(crate) mod options;

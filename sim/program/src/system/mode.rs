@@ -130,8 +130,11 @@ impl Mode for System {
             cluster.is_sound(**id) && cluster.server(**id).is_none_or(Server::is_starting)
         };
         let late = cluster.servers().iter().find(is_late);
-        let counts = |id| cluster.is_sound(id) && cluster.server(id).is_some_and(Server::is_member);
-        let disagreement = || cluster.up().next()?.1.disagreement(counts);
+        let counts = |id: &NodeId| {
+            cluster.is_sound(*id) && cluster.server(*id).is_some_and(Server::is_member)
+        };
+        let members = Vec::from_iter(cluster.servers().iter().copied().filter(counts));
+        let disagreement = || cluster.up().next()?.1.disagreement(&members);
         late.map(|id| format!("{id} is not ready"))
             .or_else(disagreement)
             .or_else(|| cluster.up().next()?.1.unfinished_tests())
@@ -212,11 +215,11 @@ fn validate(options: &Options) -> Result<(), (&'static str, String)> {
 }
 
 netsplit::invariants! {
-    keeps_running as KEEPS_RUNNING: "a server with a sound disk does not exit with an error, crash or spin",
+    keeps_running as KEEPS_RUNNING: "a server with a sound disk does not exit with an error or spin, and no server dies of a fatal signal or a panic",
     valid_response as VALID_RESPONSE: "a client understands each response, and finds in it a value that the workload could have written",
     one_leader as ONE_LEADER: "one server has the role `leader`, `primary` or `master` in a term, if the pattern of that role has the term",
     assertion: "no assertion that a guest reports through an SDK of Antithesis is false",
-    commands_succeed as COMMANDS_SUCCEED: "each test command exits with 0",
+    commands_succeed as COMMANDS_SUCCEED: "each test command exits with 0, and none hangs after the faults",
     history: "the history that guests write to `$NETSPLIT_HISTORY` keeps its model",
     one_value: "servers log one value for a key, in all lives: see `one_value` and `one_own_value` of a class",
     never_less: "a restart does not lower a number that a server has logged: see `never_less` of a class",

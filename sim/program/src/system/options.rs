@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use netsplit::Span;
-use netsplit_checkers::claims::Rule;
+use netsplit_checkers::statements::Rule;
 use serde::{Deserialize, Serialize};
 
 use crate::date::Date;

@@ -7,7 +7,7 @@ use std::rc::Rc;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use netsplit::{OpKind, Span};
-use netsplit_checkers::claims::name_disagreement;
+use netsplit_checkers::statements::name_disagreement;
 use netsplit_testbed::Source;
 use netsplit_testbed::performance::Performance;
 use netsplit_testbed::run::{Measures, Run, RunOptions, Runnable, Session};
@@ -24,7 +24,8 @@ use super::description::Description;
 use super::evidence::{Evidence, Examples};
 use super::mode::{NAMES, System};
 use super::options::{Options, TimesFrom};
-use super::{base, setup, shared, trial, vocabulary, workload};
+use super::shared::Aim;
+use super::{base, claims, inputs, setup, shared, trial, vocabulary, workload};
 use crate::clients::driver::Drivers;
 use crate::file::{self, invalid};
 use crate::harness::assertions::EVENT_PREFIX;
@@ -35,9 +36,6 @@ use crate::text::{joined, printable};
 
 /// The most nodes whose complaints a violation shows.
 const SHOWN_COMPLAINTS: usize = 3;
-
-const NOTHING_TESTED: &str = "nothing was tested but that the servers keep running: no assertion held, and no test command ended. \
-    Give a class `tests`, or the scenario `guarantees` and a `client`";
 
 pub(super) struct SystemScenario {
     scenario: Scenario<System>,
@@ -55,6 +53,7 @@ fn identity(system: &Description) -> Identity {
             .next()
             .map(|it| it.processor.clone())
             .unwrap_or_default(),
+        inputs: inputs::of(system),
     }
 }
 
@@ -195,29 +194,16 @@ impl SystemScenario {
         if system.is_driven && system.options.guarantees().contains(&REPLICAS_AGREE) {
             scenario.setup.contract.converges_within = Some(system.options.convergence);
         }
-        // A check whose pattern never matches has tested nothing.
-        for (_, _, name, _) in system.options.nodes.values().flat_map(|it| it.checks()) {
-            let kind = scenario.events.iter().position(|it| it == name);
-            let sees = &mut scenario.setup.expect.sees;
-            sees.extend(kind.filter(|it| !sees.contains(it)));
+        if file::place(written, &["options", "survives"]).is_some() && !system.is_driven {
+            scenario.survives = system
+                .options
+                .survives
+                .names()
+                .into_iter()
+                .map(str::to_owned)
+                .collect();
         }
-        let (identity, setup) = (identity(&system), &mut scenario.setup);
-        supervised::prepare(setup, describe(&system, &identity));
-        (setup.missing, setup.is_described_by_options) = (system.missing.clone(), true);
-        setup.source = written.clone();
-        if system.missing.is_none() {
-            setup.warnings.extend(file::difference(
-                source,
-                &system.options.identity,
-                &identity,
-            ));
-            let pinned = file::with_texts(
-                written,
-                "origin",
-                &[("folder", &system.folder.to_string_lossy())],
-            );
-            setup.source = file::with_texts(&pinned, "identity", &identity.parts());
-        }
+        pin(&mut scenario.setup, &system, (source, written));
         let system = Arc::new(system);
         Ok(SystemScenario { scenario, system })
     }
@@ -225,7 +211,8 @@ impl SystemScenario {
     pub(super) fn runnable(self) -> Box<dyn Runnable> {
         let SystemScenario { scenario, system } = self;
         scenario.with_sessions(move |scenario, seed, options| {
-            shared::Run::new(seed, system.clone(), scenario, options)
+            let aim = options.control.map_or(Aim::Test, Aim::Control);
+            shared::Run::new((seed, aim), system.clone(), scenario, options)
         })
     }
 
@@ -262,23 +249,72 @@ impl SystemScenario {
     /// Runs it as a trial, and judges the evidence and the violations. The error says what has kept it from a result.
     pub(super) fn try_out<T>(&self, judge: impl FnOnce(&Evidence, &Run) -> T) -> Result<T, String> {
         // Only a named workload needs the checkers.
-        let mut options = match self.system.options.names_workload() {
-            true => RunOptions::default(),
-            false => RunOptions::default().measuring(Measures::Traffic { from: Span::ZERO }),
+        let measures = match self.system.options.names_workload() {
+            true => Measures::Nothing,
+            false => Measures::Traffic { from: Span::ZERO },
         };
-        let mut shared = shared::Run::new(0, self.system.clone(), &self.scenario, &mut options);
-        shared.evidence.examples = Some(Examples::wanting(trial::writes(&self.system)));
+        self.run_for((0, Aim::Requests), measures, |shared, run| {
+            match shared
+                .failure
+                .as_ref()
+                .filter(|_| !shared.evidence.ends_trial())
+            {
+                Some(failure) => Err(failure.evidence.clone()),
+                None => Ok(judge(&shared.evidence, run)),
+            }
+        })
+    }
+
+    /// Makes a run with a seed and an aim, and hands it to `judge` with what its processes have left.
+    pub(super) fn run_for<T>(
+        &self,
+        (seed, aim): (u64, Aim),
+        measures: Measures,
+        judge: impl FnOnce(&shared::Run, &Run) -> T,
+    ) -> T {
+        let mut options = RunOptions::default().measuring(measures);
+        let examples =
+            (aim == Aim::Requests).then(|| Examples::wanting(trial::writes(&self.system)));
+        let mut shared = shared::Run::new(
+            (seed, aim),
+            self.system.clone(),
+            &self.scenario,
+            &mut options,
+        );
+        shared.evidence.examples = examples;
         let shared = Rc::new(RefCell::new(shared));
-        let run = self.scenario.run_in(&shared, 0, options);
-        let shared = shared.borrow();
-        match shared
-            .failure
-            .as_ref()
-            .filter(|_| !shared.evidence.ends_trial())
-        {
-            Some(failure) => Err(failure.evidence.clone()),
-            None => Ok(judge(&shared.evidence, &run)),
-        }
+        let run = self.scenario.run_in(&shared, seed, options);
+        judge(&shared.borrow(), &run)
+    }
+}
+
+/// Gives a scenario what it was read with, and warns if its file was recorded with something else.
+fn pin(setup: &mut Setup, system: &Description, (source, written): (&Source, &Source)) {
+    let identity = identity(system);
+    supervised::prepare(setup, describe(system, &identity));
+    (setup.missing, setup.is_described_by_options) = (system.missing.clone(), true);
+    setup.source = written.clone();
+    if system.missing.is_none() {
+        setup.warnings.extend(file::difference(
+            source,
+            &system.options.identity,
+            &identity,
+        ));
+        let pinned = file::with_texts(
+            &completion::with_unambiguous_names(written, &system.services),
+            "origin",
+            &[("folder", &system.folder.to_string_lossy())],
+        );
+        setup.source = inputs::pinned(
+            file::with_texts(&pinned, "identity", &identity.parts()),
+            &identity.inputs,
+        );
+        setup.warnings.extend(inputs::difference(
+            source,
+            &system.options.identity.inputs,
+            &identity.inputs,
+        ));
+        setup.inputs = identity.inputs;
     }
 }
 
@@ -334,6 +370,20 @@ impl Session<System> for shared::Run {
     }
 }
 
+/// What the nodes of a run did not get done, each on a new line.
+fn complaints(shared: &shared::Run) -> String {
+    let (mut servers, clients): (Vec<_>, Vec<_>) =
+        shared.complaints.iter().partition(|it| !it.0.is_client());
+    // One that exits again and again keeps the others from getting ready.
+    servers.sort_by_key(|(id, _)| std::cmp::Reverse(shared.exits.get(id).map(|exits| exits.0)));
+    let complaints = servers
+        .iter()
+        .take(1)
+        .chain(&clients)
+        .take(SHOWN_COMPLAINTS);
+    complaints.map(|it| format!("\n  {}", it.1)).collect()
+}
+
 /// Adds to a result what only the processes of its run know.
 fn complete(scenario: &Scenario<System>, run: &mut Run, shared: &shared::Run) {
     run.digest = netsplit::hash::mix(run.digest ^ shared.digest.finish());
@@ -349,16 +399,7 @@ fn complete(scenario: &Scenario<System>, run: &mut Run, shared: &shared::Run) {
         .map(|(node, stops)| (*node, vec![(STOPS, *stops), starts(node)]));
     run.gauges = gauges.collect();
     run.cost = supervised::cost(run, scenario.servers.len());
-    let (mut servers, clients): (Vec<_>, Vec<_>) =
-        shared.complaints.iter().partition(|it| !it.0.is_client());
-    // One that exits again and again keeps the others from getting ready.
-    servers.sort_by_key(|(id, _)| std::cmp::Reverse(shared.exits.get(id).map(|exits| exits.0)));
-    let complaints = servers
-        .iter()
-        .take(1)
-        .chain(&clients)
-        .take(SHOWN_COMPLAINTS);
-    let complaints = String::from_iter(complaints.map(|it| format!("\n  {}", it.1)));
+    let complaints = complaints(shared);
     let is_unreported = !run.violations.iter().any(|it| NAMES.contains(&it.broken));
     for violation in run.violations.iter_mut().filter(|it| it.broken == RECOVERS) {
         // Invariants run after the steps of servers, and none may follow the failure of a client.
@@ -372,16 +413,23 @@ fn complete(scenario: &Scenario<System>, run: &mut Run, shared: &shared::Run) {
             }
         }
     }
-    if run.violations.is_empty() && !run.tested.accepts(RECOVERS) {
+    if run.violations.is_empty() && !scenario.expect.is_untested(RECOVERS) {
         run.unknown.extend(shared.quitters.first().map(|server| format!(
             "{RECOVERS}: {server} exited with 0, though no step told it to, and never came back. \
              If that is intended, write under [expect]: untested = \"{RECOVERS}\""
         )));
     }
-    let has_evidence = shared.assertions.judge(run, &shared.system.options.history);
-    if !has_evidence && shared.system.options.is_autonomous() {
-        run.unknown.push(NOTHING_TESTED.to_owned());
+    let has_checked = shared.assertions.judge(run, &shared.system.options.history);
+    claims::add(scenario, run, shared, has_checked);
+    if run.violations.is_empty() {
+        run.unknown.extend(shared.doubts.iter().cloned());
+        run.unknown.extend(inputs::absence(
+            &shared.system.options.identity.inputs,
+            &scenario.inputs,
+        ));
     }
+    setup::judge_signal(scenario, run, shared);
+    setup::judge_start(run, shared);
     setup::judge(scenario, run, shared, &complaints);
     trial::judge(scenario, run, shared);
     if run.violations.is_empty() && !scenario.expect.has_optional_faults {

@@ -1,14 +1,80 @@
-//! Whether the setup has left the run something to test.
+//! Whether the system has started, and its setup has left the run something to test.
 
-use netsplit::Time;
+use netsplit::{Span, Time};
 use netsplit_testbed::run::Run;
+use netsplit_testbed::run::claims::{ClaimKind, Evidence, SETUP};
 use netsplit_testbed::scenario::Setup;
 use netsplit_testbed::world::{FaultPart, RECOVERS};
 
-use super::shared;
+use super::calm;
+use super::mode::{COMMANDS_SUCCEED, KEEPS_RUNNING};
+use super::options::Options;
+use super::shared::{self, Aim};
+use crate::harness::composer::PATIENCE;
 
 const REMEDY: &str =
     "Set times_from = \"setup\" under [options], so that all times count from its end";
+
+const MORE_TIME: &str = "If it only needs more time, raise `recovery` under [options]";
+
+/// Acquits a system that does not start without faults either, or whose start takes most of the time that we give a recovery.
+pub(super) fn judge_start(run: &mut Run, shared: &shared::Run) {
+    let (Some(first), Aim::Test, None) = (run.violations.first(), &shared.aim, &shared.trouble)
+    else {
+        return;
+    };
+    let recovery = shared.system.options.recovery;
+    let is_slow = |start: Span| {
+        first.broken == RECOVERS && recovery == Options::default().recovery && start * 2 > recovery
+    };
+    let started = shared.started_at.map(|at| at.since(Time::ZERO));
+    if shared.has_crashed_after_start
+        || ![KEEPS_RUNNING, RECOVERS].contains(&first.broken)
+        || started.is_some_and(|start| !is_slow(start))
+    {
+        return;
+    }
+    let calm = match shared.system.is_driven {
+        // The clients of a Rust test cannot be put into a trial.
+        true if started.is_none() && run.faults.iter().all(|fault| fault.at > first.at) => {
+            Err(first.evidence.clone())
+        }
+        true => return,
+        false => calm::time_of_start(&shared.source),
+    };
+    match calm {
+        Err(what) => run.make_unknown(format!("the system does not start, even without faults. {MORE_TIME}\n  {what}")),
+        Ok(start) if is_slow(start) => run.acquit(&format!(
+            "the system takes {start} to start without faults, and has only {recovery} to recover. Raise `recovery` under [options]"
+        )),
+        Ok(_) => {}
+    }
+}
+
+/// Adds the claim that a harness has said that it is set up. Without that, a test command that fails may only have come too early.
+pub(super) fn judge_signal(scenario: &Setup, run: &mut Run, shared: &shared::Run) {
+    let why = || {
+        format!(
+            "no guest has sent `setup_complete`, the line `antithesis_setup`, within {}. {MORE_TIME}{}",
+            shared.system.options.recovery * PATIENCE,
+            shared.logs_without_signal
+        )
+    };
+    let has_failed = run
+        .violations
+        .first()
+        .is_some_and(|first| first.broken == COMMANDS_SUCCEED);
+    if shared.lacks_signal && has_failed && !scenario.expect.is_untested(SETUP) {
+        run.acquit(&why());
+    }
+    if shared.lacks_signal || shared.assertions.is_set_up {
+        run.tested.of_mode.add(
+            ClaimKind::Setup,
+            SETUP,
+            Evidence::counted(u64::from(!shared.lacks_signal), why),
+        );
+    }
+}
 
 /// Makes a run unknown whose setup never ended, or ended too late. `complaints` are those of its nodes.
 pub(super) fn judge(scenario: &Setup, run: &mut Run, shared: &shared::Run, complaints: &str) {
@@ -24,8 +90,10 @@ pub(super) fn judge(scenario: &Setup, run: &mut Run, shared: &shared::Run, compl
         Some(format!(
             "`setup` has not ended, so nothing was tested{complaints}{remedy}"
         ))
-    } else if shared.is_setup_overdue {
-        Some("the servers were not set up when the faults began. Raise `recovery`".to_owned())
+    } else if let Some(what) = &shared.overdue {
+        Some(format!(
+            "the system was not set up when the faults began, since {what}. {MORE_TIME}{complaints}"
+        ))
     } else if scenario.waits_for_setup {
         None
     } else {

@@ -2,14 +2,14 @@
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
-use std::hash::Hash;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::rc::Rc;
 use std::sync::Arc;
 
-use netsplit::{InvariantViolation, NodeId, Outbox, Span, StreamId, Time};
-use netsplit_checkers::claims::Claims;
+use netsplit::{InvariantViolation, NegativeControl, NodeId, Span, StreamId, Time};
+use netsplit_checkers::statements::Statements;
 use netsplit_supervisor::Hosts;
+use netsplit_testbed::Source;
 use netsplit_testbed::generate::SHARED_STARTS;
 use netsplit_testbed::random::Stream;
 use netsplit_testbed::run::{Measures, RunOptions, kept};
@@ -23,14 +23,12 @@ use tracing::{Level, enabled};
 
 use super::description::{Description, Nodes};
 use super::evidence::Evidence;
-use super::installation::Installation;
-use super::mode::{Event, System};
+use super::mode::COMMANDS_SUCCEED;
 use super::options::TimesFrom;
-use super::workload;
+use super::{composing, workload};
 use crate::container::service::Condition;
-use crate::harness::assertions::{ASSERTION, Assertions, Reported};
-use crate::harness::commands::OWN_TEMPLATE;
-use crate::harness::composer::{Composer, Situation, Stage};
+use crate::harness::assertions::{ASSERTION, Assertions};
+use crate::harness::composer::{Composer, Stage};
 use crate::host::disk_story;
 use crate::host::message::Payload;
 use crate::host::recording::Recordings;
@@ -52,7 +50,27 @@ pub(crate) struct Dial {
     pub(crate) is_refused: bool,
 }
 
+/// What a run is made for.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Aim {
+    /// To test the system.
+    Test,
+    /// To see whether the checks notice that it is broken on purpose.
+    Control(NegativeControl),
+    /// To see whether the requests of its clients work.
+    Requests,
+    /// To see whether it starts without faults, and when.
+    Start,
+    /// To see how long the test command of this name takes without faults.
+    Command(String),
+}
+
 pub(crate) struct Run {
+    pub(crate) aim: Aim,
+    /// The time that a trial was to measure, once it has.
+    pub(crate) measured: Option<Span>,
+    /// The scenario, from which trials are made.
+    pub(super) source: Source,
     /// The seed of guests that start now.
     pub(crate) seed: u64,
     /// That of the run, while its start has another.
@@ -90,13 +108,27 @@ pub(crate) struct Run {
     pub(crate) attempts: BTreeMap<(&'static str, String), Option<String>>,
     /// How many commands of the setup have succeeded.
     pub(crate) setup_done: usize,
-    /// Whether the setup was still not over when the fault phase could wait no longer.
-    pub(crate) is_setup_overdue: bool,
+    /// What was still not over when the fault phase could wait no longer.
+    pub(crate) overdue: Option<String>,
+    /// Whether test commands have begun although no guest has said that the system is set up.
+    pub(crate) lacks_signal: bool,
+    /// The log of a node with test commands at that time.
+    pub(crate) logs_without_signal: String,
+    /// When the recovery was last postponed for a test command.
+    pub(super) postponed: Time,
+    /// Why the verdict is unknown if no violation is found.
+    pub(crate) doubts: Vec<String>,
+    /// When all servers that need no step had been ready.
+    pub(super) started_at: Option<Time>,
+    /// Whether a server has crashed that had been ready.
+    pub(crate) has_crashed_after_start: bool,
+    /// How many requests of clients each server has answered.
+    pub(crate) answers: BTreeMap<NodeId, u64>,
     /// What the clients ask of the world.
     pub(crate) orders: Orders,
     pub(crate) evidence: Evidence,
     /// What the servers have logged for its checks.
-    pub(crate) claims: Claims,
+    pub(crate) statements: Statements,
     /// Whether a step has begun a command, which may tell a server to leave.
     pub(crate) has_commanded: bool,
     /// The servers that have exited with 0 though nobody told them to, and have not started since.
@@ -125,7 +157,7 @@ pub(crate) struct Run {
 }
 
 /// The servers that wait for what their `starts_after` names, and those that start without a step.
-fn first_starts(system: &Description) -> (BTreeSet<NodeId>, BTreeSet<NodeId>) {
+pub(super) fn first_starts(system: &Description) -> (BTreeSet<NodeId>, BTreeSet<NodeId>) {
     let servers = system.servers.keys().copied();
     let waiting = servers
         .clone()
@@ -143,9 +175,19 @@ fn first_starts(system: &Description) -> (BTreeSet<NodeId>, BTreeSet<NodeId>) {
     )
 }
 
+fn limits(system: &Description, setup: &Setup) -> Limits {
+        Limits {
+            clients: setup.workload.clients as usize,
+            nodes: system.asked.len(),
+            key_count: setup.workload.keys.min(Limits::default().key_count),
+            lease: system.options.lease,
+            ..Limits::default()
+        }
+}
+
 impl Run {
     pub(super) fn new(
-        seed: u64,
+        (seed, aim): (u64, Aim),
         system: Arc<Description>,
         setup: &Setup,
         options: &mut RunOptions<'_>,
@@ -155,13 +197,7 @@ impl Run {
             _ => Time::NEVER,
         };
         let counts = (setup.workload.clients, setup.servers.len());
-        let limits = Limits {
-            clients: setup.workload.clients as usize,
-            nodes: system.asked.len(),
-            key_count: setup.workload.keys.min(Limits::default().key_count),
-            lease: system.options.lease,
-            ..Limits::default()
-        };
+        let limits = limits(&system, setup);
         let (waiting, starting) = first_starts(&system);
         // A recording has no calls to show, and no story of its disk.
         let is_shown = enabled!(target: "syscall", Level::TRACE) || disk_story::is_wanted();
@@ -183,18 +219,24 @@ impl Run {
             completed: BTreeSet::new(),
             exits: BTreeMap::new(),
             assertions: Assertions::default(),
-            composer: system.has_composer().then(|| {
-                Composer::new(
-                    seed,
-                    system.tests(),
-                    [setup.length, system.options.recovery],
-                )
-            }),
+            composer: system
+                .has_composer()
+                .then(|| composing::composer(&system, setup, seed, &aim)),
+            aim,
+            measured: None,
+            source: setup.source.clone(),
             attempts: BTreeMap::new(),
             nodes: system.nodes.clone(),
             moves: Vec::new(),
             setup_done: 0,
-            is_setup_overdue: false,
+            overdue: None,
+            lacks_signal: false,
+            logs_without_signal: String::new(),
+            postponed: Time::ZERO,
+            doubts: Vec::new(),
+            started_at: None,
+            has_crashed_after_start: false,
+            answers: BTreeMap::new(),
             orders: options.orders(),
             call_cpu: setup.call_cpu,
             observers: (measured_from < Time::NEVER)
@@ -202,7 +244,7 @@ impl Run {
             measured_from,
             work: BTreeMap::new(),
             evidence: Evidence::new(system.options.names_workload()),
-            claims: Claims::default(),
+            statements: Statements::default(),
             has_commanded: false,
             quitters: BTreeSet::new(),
             starts: BTreeMap::new(),
@@ -234,13 +276,13 @@ impl Run {
     }
 
     /// Whether the servers serve, and the setup is over.
-    fn is_set_up(&self) -> bool {
+    pub(super) fn is_set_up(&self) -> bool {
         self.system.asked.iter().any(|it| self.ready.contains(it))
             && self.setup_done == self.system.options.setup.len()
     }
 
     /// Whether the composer has reached this stage, if there is one.
-    fn has_reached(&self, stage: Stage) -> bool {
+    pub(super) fn has_reached(&self, stage: Stage) -> bool {
         self.composer
             .as_ref()
             .is_none_or(|composer| composer.stage >= stage)
@@ -268,73 +310,6 @@ impl Run {
                 .is_some_and(|service| service.depends_on.iter().any(lacks))
     }
 
-    /// Lets the composer go on, and begins the fault phase when it says so.
-    pub(crate) fn compose(&mut self) {
-        let is_harness = |versions: &Vec<Arc<Installation>>| {
-            versions[0]
-                .tests
-                .iter()
-                .any(|(file, _)| file.template != OWN_TEMPLATE)
-        };
-        let has_sdk = self.assertions.has_lines && !self.system.services.is_empty();
-        let situation = Situation {
-            now: world_time(),
-            has_started: self.is_set_up() && self.starting.is_empty(),
-            awaits_signal: !self.assertions.is_set_up
-                && (has_sdk || self.system.servers.values().any(is_harness)),
-            unready: &self.unready,
-        };
-        let was_open = self.has_reached(Stage::Driving);
-        if let Some(composer) = &mut self.composer {
-            composer.advance(&situation);
-            self.is_setup_overdue |= composer.is_overdue;
-        }
-        self.end_shared_start();
-        if !was_open && self.has_reached(Stage::Driving) {
-            self.orders.push(Order::SetUp);
-        }
-    }
-
-    /// Takes what a guest has asserted, or written of a history.
-    pub(crate) fn take_reports(
-        &mut self,
-        node: NodeId,
-        reports: [Vec<u8>; 2],
-        out: &mut Outbox<System>,
-    ) {
-        if reports.iter().all(Vec::is_empty) {
-            return;
-        }
-        reports.hash(&mut self.digest);
-        // A driver is not at fault for what it finds, and a node that the evidence names would be accused.
-        let is_driver = node.is_client() || self.system.class(node).is_driver;
-        let place = if is_driver {
-            "a driver".to_owned()
-        } else {
-            node.to_string()
-        };
-        for reported in self.assertions.take((node, &place), reports) {
-            match reported {
-                Reported::Failure(evidence) => self.fail(ASSERTION, evidence),
-                Reported::Calm(span) => self.orders.push(Order::Calm(span)),
-                Reported::Event(name) => {
-                    if let Some(kind) = self
-                        .system
-                        .vocabulary
-                        .events
-                        .iter()
-                        .position(|known| *known == name)
-                    {
-                        out.note(Event {
-                            kind,
-                            name: name.into(),
-                        });
-                    }
-                }
-            }
-        }
-    }
-
     /// Goes on with the seed of the run, if its start has another and is over.
     pub(crate) fn end_shared_start(&mut self) {
         let waits_for_all = self.system.options.times_from == TimesFrom::Setup;
@@ -355,6 +330,12 @@ impl Run {
         self.complaints.remove(&server);
         self.ready.insert(server);
         self.unready.remove(&server);
+        if self.started_at.is_none() && first_starts(&self.system).1.is_subset(&self.ready) {
+            self.started_at = Some(world_time());
+            if self.aim == Aim::Start {
+                self.end_trial(world_time().since(Time::ZERO));
+            }
+        }
         let name = self.nodes[&server].class.clone();
         let mut class = self
             .system
@@ -410,9 +391,15 @@ impl Run {
                     .iter()
                     .chain(&service.names)
                     .cloned()
-                    .chain([node.id.to_string()])
+                    .chain(
+                        Some(node.id.to_string())
+                            .filter(|name| !self.system.is_name_of_service(name)),
+                    )
                     .collect(),
-                None => vec![node.id.to_string(), node.class.to_string()],
+                None => [node.id.to_string(), node.class.to_string()]
+                    .into_iter()
+                    .filter(|name| !self.system.is_name_of_service(name))
+                    .collect(),
             };
             (address, names)
         });
@@ -435,8 +422,24 @@ impl Run {
         (self.waiting).retain(|id| !(waits(id) && (is_for_all || named.contains(id))));
     }
 
+    /// Ends a trial with the time that it was to measure.
+    pub(crate) fn end_trial(&mut self, measured: Span) {
+        self.measured.get_or_insert(measured);
+        self.orders.push(Order::SetUp);
+        self.orders.push(Order::Finish);
+    }
+
+    pub(crate) fn is_control(&self) -> bool {
+        matches!(self.aim, Aim::Control(_))
+    }
+
+    /// Ends the run with a violation. A control goes on until each check has had its turn.
     pub(crate) fn fail(&mut self, invariant: &'static str, evidence: String) {
-        (self.failure).get_or_insert(InvariantViolation::new(invariant, evidence));
+        let is_last_word = self.system.options.is_autonomous()
+            && [ASSERTION, COMMANDS_SUCCEED].contains(&invariant);
+        if !self.is_control() || is_last_word || self.trouble.is_some() {
+            (self.failure).get_or_insert(InvariantViolation::new(invariant, evidence));
+        }
     }
 
     /// Ends the run for a reason that lies with this machine or with the scenario.

@@ -3,10 +3,6 @@
 //! A run in which no read shows a write says little. Its requests may be wrong, or its faults may have left no chance. The trial tells
 //! the two apart, so the verdict of a seed depends on no other seed. Most runs prove each operation themselves, and need no trial.
 
-use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
-use std::thread;
-
 use netsplit::{OpKind, Span};
 use netsplit_testbed::Source;
 use netsplit_testbed::run::Run;
@@ -16,22 +12,19 @@ use netsplit_testbed::world::{RECOVERS, SHORT_OUTAGES, WORLD_GUARANTEES};
 use netsplit_workloads::calls::Choice;
 use toml::{Table, Value};
 
+use super::calm::Trials;
 use super::description::Description;
 use super::evidence::Evidence;
 use super::mode::{KEEPS_RUNNING, System, VALID_RESPONSE};
 use super::scenario::SystemScenario;
-use super::shared;
+use super::shared::{self, Aim};
 
 /// Bounds on the time in which a trial waits for its evidence.
 const SHORTEST: Span = Span::secs(10);
 const LONGEST: Span = Span::secs(600);
-const STACK_BYTES: usize = 8 << 20;
 
-/// The result of a trial, once it has ended: none if it has proved all operations.
-type Trial = Arc<OnceLock<Option<Finding>>>;
-
-/// The results by the texts of their trials, which all scenarios of a sweep share.
-static RESULTS: Mutex<BTreeMap<String, Trial>> = Mutex::new(BTreeMap::new());
+/// A trial has no finding if it has proved all operations.
+static TRIALS: Trials<Option<Finding>> = Trials::new();
 
 /// Why a trial has not proved an operation.
 #[derive(Clone)]
@@ -78,7 +71,7 @@ pub(super) fn judge(scenario: &Scenario<System>, run: &mut Run, shared: &shared:
     let is_proved = writes(system).iter().all(|it| evidence.proves(it))
         && !(broken.clone()).any(|it| it == VALID_RESPONSE || Some(it) == doubted(system));
     // The clients of a Rust test have no description.
-    let needs_none = system.client.is_driver || evidence.examples.is_some();
+    let needs_none = system.client.is_driver || shared.aim != Aim::Test;
     if is_decided || is_proved || !shared.is_open() || needs_none {
         return;
     }
@@ -103,31 +96,19 @@ fn doubted(system: &Description) -> Option<&'static str> {
 
 fn result(scenario: &Scenario<System>, system: &Description) -> Option<Finding> {
     let source = source(scenario, system)?;
-    let mut results = RESULTS.lock().unwrap_or_else(PoisonError::into_inner);
-    let result = results.entry(source.text.clone()).or_default().clone();
-    drop(results);
     let find = || {
         let trial = SystemScenario::read_whole(&source, None).map_err(|it| it.without_place())?;
         let read = reader(system).map_or("", |(name, _)| name);
         trial.try_out(|evidence, run| finding(evidence, read).or_else(|| violation(system, run)))
     };
-    // The trace of a run belongs to its thread, and the trial is no part of it.
-    let apart = || {
-        let found = thread::scope(|scope| {
-            let thread = thread::Builder::new()
-                .stack_size(STACK_BYTES)
-                .spawn_scoped(scope, find);
-            let ended = thread.map_err(|it| it.to_string())?.join();
-            ended.unwrap_or_else(|panic| std::panic::resume_unwind(panic))
-        });
-        found.unwrap_or_else(|why| {
+    TRIALS
+        .result(source.text.clone(), find)
+        .unwrap_or_else(|why| {
             Some(Finding {
                 text: format!("the requests could not be tried: {why}"),
                 was_answered: false,
             })
         })
-    };
-    result.get_or_init(apart).clone()
 }
 
 /// The scenario of the trial. It keeps the steps with commands, since one may be what makes the system serve.

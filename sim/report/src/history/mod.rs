@@ -11,6 +11,8 @@ mod terms;
 mod timeline;
 
 use netsplit::plural::counted;
+use netsplit_testbed::run::Verdict;
+use netsplit_testbed::run::claims::{ClaimKind, Claims, Evidence, Ledger};
 use netsplit_testbed::scenario::Source;
 use netsplit_workloads::{CheckReport, Workload};
 
@@ -62,10 +64,24 @@ impl Checked {
     /// The result for a history. `is_on_page` says whether [`page()`] shows it in detail.
     pub fn new(source: &Source, report: &CheckReport, is_on_page: bool) -> Checked {
         let names = Vec::from_iter(report.findings().anomalies.iter().map(|it| it.name));
-        let (status, reason) = match &report.findings().unknown {
-            _ if !names.is_empty() => (Status::Violated, names.join(", ")),
-            Some(why) => (Status::Unknown, why.clone()),
-            None => (Status::Holds, what_holds(report)),
+        let (findings, mut claims) = (report.findings(), Claims::default());
+        claims.add(
+            ClaimKind::History,
+            report.model().name,
+            Evidence::unless(findings.unknown.clone(), findings.judged),
+        );
+        let found = if findings.is_violated() {
+            Verdict::Violated
+        } else {
+            Verdict::Holds
+        };
+        let (status, reason) = match Ledger::of(&claims).verdict(Some(found)) {
+            Verdict::Violated => (Status::Violated, names.join(", ")),
+            Verdict::Unknown => (
+                Status::Unknown,
+                findings.unknown.clone().unwrap_or_default(),
+            ),
+            Verdict::Holds => (Status::Holds, what_holds(report)),
         };
         let operations = Operations::new(report, source);
         Checked {

@@ -1,121 +1,99 @@
-//! What the passing runs of one test have tested. A test that has tested nothing fails.
+//! What the passing runs of one test have tested. A test fails if one of its claims has no evidence.
 
-use std::collections::BTreeMap;
-
-use netsplit::Membership;
-use netsplit_testbed::run::Run;
-use netsplit_testbed::world::RECOVERS;
+use netsplit_testbed::run::claims::{ClaimKind, Claims, Ledger, WORKLOAD};
+use netsplit_testbed::run::tested::{Scope, unit_of};
+use netsplit_testbed::run::{Run, Verdict};
+use netsplit_testbed::scenario::Setup;
 
 use crate::counted;
-use netsplit_search::coverage::{Coverage, SeedCoverage};
 
-/// The name under `untested` of a scenario that needs no operation to succeed.
-const WORKLOAD: &str = "workload";
+/// What a run without a violation adds to the evidence of its test.
+pub(super) struct Contribution {
+    claims: Claims,
+    /// Why its verdict is unknown, if it is.
+    unknown: Option<String>,
+    /// Operations or views that its busiest guarantee has judged.
+    judged: u64,
+}
+
+impl Contribution {
+    pub(super) fn of(setup: &Setup, run: &Run, scope: Scope) -> Contribution {
+        let reason = run
+            .unknown
+            .get(run.missed)
+            .filter(|_| run.ok > 0 || !setup.expect.is_untested(WORKLOAD));
+        Contribution {
+            claims: run.tested.claims(setup, scope),
+            unknown: reason.map(|reason| format!("seed {}: {reason}", run.seed)),
+            judged: run
+                .tested
+                .guarantees
+                .iter()
+                .map(|it| it.judged)
+                .max()
+                .unwrap_or_default(),
+        }
+    }
+}
 
 /// The sum over runs without a violation.
 #[derive(Default)]
 pub(super) struct Evidence {
-    coverage: Coverage,
-    pub(super) runs: usize,
-    /// Faults that struck, and operations or views that the busiest guarantee of each run has judged.
-    struck: u64,
+    ledger: Ledger,
     judged: u64,
-    /// The number of runs whose verdict is unknown, and the reason of the first.
-    unknown: Option<(usize, String)>,
-    /// The first server with a sound disk that never came back, in words. Other seeds do not make up for it.
-    missing_server: Option<String>,
-    /// The views of a membership protocol that were old enough to be judged.
-    views: Option<u64>,
-    /// How often each fault of the scenario has struck, by its place there and its key.
-    faults: BTreeMap<(usize, String), u64>,
+    /// The reason of the first run whose verdict is unknown.
+    unknown: Option<String>,
 }
 
 impl Evidence {
-    /// Adds a run. Its first `fixed_faults` faults are those that all runs have.
-    pub(super) fn add(&mut self, run: &Run, fixed_faults: usize) {
-        let tested = &run.tested;
-        let counts = |name: &str| !tested.accepts(name);
-        self.runs += 1;
-        self.struck += tested.faults.iter().map(|it| it.struck).sum::<u64>();
-        self.judged += tested
-            .guarantees
-            .iter()
-            .map(|it| it.judged)
-            .max()
-            .unwrap_or_default();
-        self.coverage.add(&SeedCoverage::of(tested));
-        let faults = tested.faults.iter().take(fixed_faults).enumerate();
-        for (index, fault) in faults.filter(|(_, fault)| counts(&fault.key)) {
-            *self
-                .faults
-                .entry((index, fault.key.to_string()))
-                .or_default() += fault.struck;
-        }
-        for guarantee in &tested.guarantees {
-            if guarantee.name == Membership::VIEWS_CONVERGE && counts(guarantee.name) {
-                *self.views.get_or_insert(0) += guarantee.judged;
-            }
-        }
-        let mut stopped = run.stopped_servers.iter().filter(|_| counts(RECOVERS));
-        if let Some(server) = stopped.find(|server| server.is_for_good) {
-            let (seed, node, reason) = (run.seed, server.node, &server.reason);
-            let text = || {
-                format!("seed {seed}: {node} never came back, though its disk is sound: {reason}")
-            };
-            self.missing_server.get_or_insert_with(text);
-        }
-        if let Some(reason) = run.unknown.get(run.missed).filter(|_| counts(WORKLOAD)) {
-            let first = || (0, format!("seed {}: {reason}", run.seed));
-            self.unknown.get_or_insert_with(first).0 += 1;
-        }
+    pub(super) fn add(&mut self, run: Contribution) {
+        self.ledger.add(&run.claims);
+        self.judged += run.judged;
+        self.unknown = self.unknown.take().or(run.unknown);
     }
 
-    /// The reasons why the runs prove nothing; none if they pass.
-    pub(super) fn missing(&self) -> Vec<String> {
-        let mut reasons = Vec::from_iter(self.coverage.missing_evidence().cloned());
-        let all_unknown = self.unknown.iter().filter(|(count, _)| *count == self.runs);
-        reasons.extend(all_unknown.map(|(_, reason)| reason.clone()));
-        reasons.extend(self.missing_server.clone());
-        if self.views == Some(0) {
-            let reason = "no view was judged: the servers keep exiting, or the network never stops losing messages";
-            reasons.push(reason.to_owned());
-        }
-        let idle = self.faults.iter().filter(|(_, struck)| **struck == 0);
-        reasons.extend(idle.map(|((_, key), _)| {
-            format!("the `{key}` of the scenario never struck: the run ends before it, or it has no target")
-        }));
-        reasons
+    pub(super) fn add_controls(&mut self, claims: &Claims) {
+        self.ledger.add_shared(claims);
+    }
+
+    pub(super) fn runs(&self) -> u64 {
+        self.ledger.scenarios()
+    }
+
+    /// The reasons why the runs do not pass, in lines; none if they do.
+    pub(super) fn missing(&self) -> Option<String> {
+        let worst = if self.unknown.is_some() {
+            Verdict::Unknown
+        } else {
+            Verdict::Holds
+        };
+        (self.ledger.verdict(Some(worst)) != Verdict::Holds).then(|| {
+            let gaps = Vec::from_iter(self.ledger.gaps());
+            let reasons = self.unknown.iter().chain(gaps.iter().map(|gap| &gap.text));
+            let lines = reasons
+                .map(|reason| format!("  {reason}"))
+                .chain(crate::tested::how_to_accept(&gaps));
+            Vec::from_iter(lines).join("\n")
+        })
     }
 
     /// What a passing sweep has done.
     pub(super) fn counts(&self) -> String {
-        let absent = self.coverage.absent_events();
-        let absent = if absent.is_empty() {
-            String::new()
-        } else {
-            format!("; never occurred: {}", absent.join(", "))
-        };
-        let judged = counted(
-            self.judged,
-            if self.views.is_some() {
-                "view"
-            } else {
-                "operation"
-            },
-        );
+        let struck: u64 = self
+            .ledger
+            .tallies(ClaimKind::GeneratedFault)
+            .map(|(_, tally)| tally.total)
+            .sum();
+        let mut units = self
+            .ledger
+            .tallies(ClaimKind::Guarantee)
+            .map(|(name, _)| unit_of(name));
+        let unit = units.find(|unit| *unit == "view").unwrap_or("operation");
         format!(
-            "{} passed, {} struck, {judged} judged{absent}",
-            counted(self.runs, "scenario"),
-            counted(self.struck, "fault")
+            "{} passed, {} struck, {} judged",
+            counted(self.runs(), "scenario"),
+            counted(struck, "fault"),
+            counted(self.judged, unit)
         )
-    }
-
-    /// Says how many runs prove nothing, if any does.
-    pub(super) fn note(&self) -> Option<String> {
-        let (count, reason) = self.unknown.as_ref()?;
-        Some(format!(
-            "{count} of {} runs prove nothing; {reason}",
-            self.runs
-        ))
     }
 }

@@ -10,19 +10,23 @@ use std::sync::Once;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::{io, thread};
 
+use netsplit_testbed::generate::Overrides;
 use netsplit_testbed::modes::AnyMode;
+use netsplit_testbed::run::tested::Scope;
 use netsplit_testbed::run::{Run, Runnable};
 use netsplit_testbed::scenario::document::Document;
 use netsplit_testbed::scenario::{ScenarioError, Source};
 use netsplit_testbed::world::runtime::Backend;
 
-use super::evidence::Evidence;
+use super::evidence::{Contribution, Evidence};
 use super::place::{self, Place, Stopwatch};
 use crate::escapes::{self, Kind};
 use crate::steps::brief::Brief;
 use crate::terminal::for_log;
 use crate::trace::{self, TraceFilter};
 use crate::{counted, diagnostic, list_item, timeline, verdict};
+use netsplit_search::controls::Controls;
+use netsplit_search::generator::Generator;
 use netsplit_search::seeds::Seeds;
 use netsplit_search::shrink::{Shrinker, twin_path};
 
@@ -51,6 +55,8 @@ pub struct Trial<'a> {
     pub(super) backend: Backend,
     /// Whether code describes the system. Then the tools run from the test, and a saved file has no options.
     is_of_code: bool,
+    /// What its generated scenarios have in common.
+    overrides: Overrides<'a>,
 }
 
 pub(super) fn threads() -> usize {
@@ -90,6 +96,7 @@ impl<'a> Trial<'a> {
             allowed: vec![Kind::Random, Kind::HashSeed],
             backend: Backend::Default,
             is_of_code: false,
+            overrides: Overrides::default(),
         }
     }
 
@@ -106,6 +113,11 @@ impl<'a> Trial<'a> {
             }
         }
         self
+    }
+
+    /// Says which bug and options the generated scenarios have, so that the controls have them too.
+    pub fn with_overrides(self, overrides: Overrides<'a>) -> Trial<'a> {
+        Trial { overrides, ..self }
     }
 
     /// Makes the runs on this backend.
@@ -212,50 +224,50 @@ impl<'a> Trial<'a> {
             ));
         }
         self.watched(None, |has_escaped| {
-            let first = self.read(seeds.start)?;
+            self.read(seeds.start)?;
             if has_escaped.load(Ordering::Relaxed) {
                 return Ok(());
             }
-            let fixed_faults = if self.is_sweep {
-                0
-            } else {
-                first.fault_specs().len()
-            };
-            self.run_each(&seeds, fixed_faults, has_escaped)
+            self.run_each(&seeds, has_escaped)
         })
     }
 
     /// Makes the runs of some seeds. After an escape it gives up, since what follows from a stopped call is no failure to be saved.
-    fn run_each(
-        &self,
-        seeds: &Range<u64>,
-        fixed_faults: usize,
-        has_escaped: &AtomicBool,
-    ) -> Result<(), String> {
-        let run = |seed| self.read(seed).map(|it| it.run(seed, self.backend));
+    fn run_each(&self, seeds: &Range<u64>, has_escaped: &AtomicBool) -> Result<(), String> {
+        let scope = if self.is_sweep {
+            Scope::Sweep
+        } else {
+            Scope::Seeds
+        };
+        let run = |seed| {
+            let scenario = self.read(seed)?;
+            let run = scenario.run(seed, self.backend);
+            Ok::<_, String>((Contribution::of(scenario.setup(), &run, scope), run))
+        };
         let has_escaped = || has_escaped.load(Ordering::Relaxed);
         let (mut failure, mut first, mut evidence) = (None, None, Evidence::default());
         let (mut watch, name) = (
             Stopwatch::start(),
             self.test_name().unwrap_or(self.mode.name()),
         );
-        let ended = Seeds::new(seeds.clone(), threads()).run(run, |run: Run| {
-            if !run.violations.is_empty() || has_escaped() {
-                failure = Some(run.seed);
-                return ControlFlow::Break(());
-            }
-            first.get_or_insert(run.digest);
-            evidence.add(&run, fixed_faults);
-            if watch.is_progress_due() {
-                note(&format!(
-                    "{name}: {} of {} runs after {:.0} s",
-                    evidence.runs,
-                    seeds.end - seeds.start,
-                    watch.seconds()
-                ));
-            }
-            ControlFlow::Continue(())
-        });
+        let ended =
+            Seeds::new(seeds.clone(), threads()).run(run, |(contribution, run): (_, Run)| {
+                if !run.violations.is_empty() || has_escaped() {
+                    failure = Some(run.seed);
+                    return ControlFlow::Break(());
+                }
+                first.get_or_insert(run.digest);
+                evidence.add(contribution);
+                if watch.is_progress_due() {
+                    note(&format!(
+                        "{name}: {} of {} runs after {:.0} s",
+                        evidence.runs(),
+                        seeds.end - seeds.start,
+                        watch.seconds()
+                    ));
+                }
+                ControlFlow::Continue(())
+            });
         if has_escaped() {
             return Ok(());
         }
@@ -263,14 +275,27 @@ impl<'a> Trial<'a> {
         if let Some(seed) = failure {
             return Err(self.explain(seed)?);
         }
-        if first != Some(run(seeds.start)?.digest) {
+        if first != Some(run(seeds.start)?.1.digest) {
             return Err(self.difference(seeds.start)?);
         }
-        let missing = evidence.missing();
-        if !missing.is_empty() {
-            let reasons = missing.join("\n  ");
+        self.conclude(seeds, evidence, &watch)
+    }
+
+    /// Judges runs without a violation by their claims. A sweep first runs its controls.
+    fn conclude(
+        &self,
+        seeds: &Range<u64>,
+        mut evidence: Evidence,
+        watch: &Stopwatch,
+    ) -> Result<(), String> {
+        let name = self.test_name().unwrap_or(self.mode.name());
+        if self.is_sweep {
+            let controls = Controls::of_sweep(Generator::new(self.mode, self.overrides), threads());
+            evidence.add_controls(&controls.map_err(plain)?.claims);
+        }
+        if let Some(reasons) = evidence.missing() {
             return Err(format!(
-                "the runs of the seeds {seeds:?} prove nothing:\n  {reasons}{}",
+                "the runs of the seeds {seeds:?} prove nothing:\n{reasons}{}",
                 self.tool_line(
                     "counts:",
                     if self.is_sweep {
@@ -288,7 +313,6 @@ impl<'a> Trial<'a> {
                 watch.seconds()
             ));
         }
-        evidence.note().as_deref().into_iter().for_each(note);
         Ok(())
     }
 

@@ -69,6 +69,8 @@ const ATTEMPTS: u32 = 50;
 
 /// Every so many seeds one has a scenario without faults.
 const FAULT_FREE: u64 = 16;
+/// The first of them.
+pub const FAULT_FREE_SEED: u64 = FAULT_FREE - 1;
 
 /// Change of a generated scenario.
 type Edit = Box<dyn Fn(&mut Document)>;
@@ -160,6 +162,32 @@ impl ScenarioGenerator {
         Ok(Source::new(path, document.write(&story)))
     }
 
+    /// The scenario that the controls of a sweep break: the swept file, or else that of [`FAULT_FREE_SEED`], which this generator must have.
+    ///
+    /// # Errors
+    /// As for [`ScenarioGenerator::draw`].
+    pub fn draw_for_controls(&self) -> Result<Source, ScenarioError> {
+        let document = match &self.file {
+            Some(file) => {
+                let mut document = file.for_controls(&self.pace);
+                self.edits.iter().for_each(|edit| edit(&mut document));
+                document
+            }
+            // All of a few keys may be absent at the moment at which the disks are erased.
+            None => {
+                let document = Document::read(&self.draw()?)?;
+                let keys = document
+                    .at(&["workload", "keys"])
+                    .and_then(toml::Value::as_integer);
+                document.with(&["workload", "keys"], keys.map(|keys| keys.max(16).into()))
+            }
+        };
+        Ok(Source::new(
+            path_of(&self.mode, self.seed),
+            document.write(""),
+        ))
+    }
+
     /// The scenario, as `read` returns it. If nothing edits it, that reading also decides whether the mode accepts it.
     ///
     /// # Errors
@@ -203,7 +231,7 @@ fn path_of(mode: &ModeInfo, seed: u64) -> String {
 }
 
 fn is_fault_free(seed: u64) -> bool {
-    seed % FAULT_FREE == FAULT_FREE - 1
+    seed % FAULT_FREE == FAULT_FREE_SEED
 }
 
 fn check_constants(mode: &ModeInfo) -> Result<(), ScenarioError> {

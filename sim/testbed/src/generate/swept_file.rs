@@ -33,6 +33,9 @@ const SEEDS_OF_STARTS: u64 = 256;
 /// The starts that consecutive seeds of a sweep take in turn.
 pub const SHARED_STARTS: u64 = 4;
 
+/// One seed in so many has a start of its own. A bug that depends on the start shows only in different starts.
+const OWN_START: u64 = 5;
+
 const LATENCIES: [&str; SHARED_STARTS as usize] =
     ["100us..1ms", "1ms..5ms", "1ms..5ms", "5ms..20ms"];
 const FLUSHES: [&str; 3] = ["200us..1ms", "1ms..5ms", "5ms..30ms"];
@@ -178,6 +181,13 @@ impl ScenarioGenerator {
 }
 
 impl SweptFile {
+    /// The file itself, with time for clients to work after its start.
+    pub(super) fn for_controls(&self, pace: &Pace) -> Document {
+        let duration = self.setup.length.max(pace.times(self.setup.length).0 * 2);
+        self.document
+            .with(&["duration"], Some(duration.to_string().into()))
+    }
+
     /// The scenario of a seed and its story. It has no `violated`, which is about the faults of the file.
     pub(super) fn scenario(
         &self,
@@ -250,7 +260,7 @@ impl SweptFile {
     /// The latency and the time of a sync. Scenarios that share a start have the same.
     fn choose_start(&self, document: &mut Document, seed: u64, rng: &mut Rng) -> [&'static str; 2] {
         let mut delays = [rng.one(&LATENCIES), rng.one(&FLUSHES)];
-        if self.shares_starts {
+        if self.shares_starts && seed % OWN_START != OWN_START - 1 {
             let (round, index) = (seed / SEEDS_OF_STARTS, seed % SHARED_STARTS);
             // The first round has a fast network with a slow disk, and the reverse.
             let flush = FLUSHES[((round + [2, 1, 0, 1][index as usize]) % 3) as usize];

@@ -203,7 +203,8 @@ fn judge(
     for count in &mut tested.guarantees {
         count.is_named = setup.contract.named_guarantees.contains(&count.name);
     }
-    tested.accepted.clone_from(&setup.expect.untested);
+    tested.events.clone_from(&result.notes_under_faults);
+    tested.has_faults = !result.faults.is_empty();
     tested.faults = std::mem::take(&mut result.fault_counts);
     tested.also_violated = std::mem::take(&mut result.also_violated);
     (usage, tested)

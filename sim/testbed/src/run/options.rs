@@ -1,13 +1,13 @@
 //! How a run is made, beside its scenario and its seed.
 
-use netsplit::Span;
+use netsplit::{NegativeControl, Span};
 
 use crate::world::Observer;
 use crate::world::director::Orders;
 use crate::world::probe::Probe;
 use crate::world::runtime::Backend;
 
-/// Arguments of a run. Only a director changes its course.
+/// Arguments of a run. Only `director`, `control` and `is_noiseless` change its course.
 #[derive(Default)]
 pub struct RunOptions<'a> {
     /// What executes it, unless its scenario can run on one backend only.
@@ -16,6 +16,10 @@ pub struct RunOptions<'a> {
     pub probe: Option<Probe>,
     /// Orders that it obeys after each step, and whenever it continues.
     pub director: Option<Orders>,
+    /// The control for which the faults of its scenario stand, if it is one. The run then goes on after a violation, so that each check has its turn.
+    pub control: Option<NegativeControl>,
+    /// Whether it leaves out the packet faults under `[network]`.
+    pub is_noiseless: bool,
     /// Figures that it gathers.
     pub measures: Measures,
     /// Is told what happens.

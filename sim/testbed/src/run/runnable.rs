@@ -192,12 +192,7 @@ impl dyn Runnable + '_ {
 
     /// Operations a second that all clients together should begin in the fault phase; 0 if the load has phases.
     pub fn rate(&self) -> u64 {
-        let workload = &self.setup().workload;
-        if !workload.phases.is_empty() {
-            return 0;
-        }
-        let clients = Span::secs(u64::from(workload.clients));
-        clients.as_nanos() / workload.interval.as_nanos().max(1)
+        self.setup().rate()
     }
 
     /// Parts of the file that test less than they say.

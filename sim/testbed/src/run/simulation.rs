@@ -139,6 +139,12 @@ impl<'a, M: Mode> Running<'a, M> {
         let mut world = World::new(scenario, seed, runtime);
         let shared = session.as_ref().map(|session| session.state.clone());
         world.attach(options.probe, options.director, options.observer, shared);
+        if options.is_noiseless {
+            world.leave_out_packet_faults();
+        }
+        if let Some(control) = options.control {
+            world.break_on_purpose(control);
+        }
         if let Measures::Traffic { .. } | Measures::Load { .. } = options.measures {
             world = world.without_checks();
         }
@@ -216,10 +222,14 @@ impl<M: Mode> Simulation for Running<'_, M> {
                     (scenario.waits_for_setup).then(|| scenario.beginning_at(result.origin));
                 let (checked, has_service) = (delayed.as_ref(), measures != Measures::Nothing);
                 let checked = checked.unwrap_or(scenario);
+                let mistake = result.mistake.clone();
                 run = check_run(checked, self.seed, self.backend, result, has_service);
                 complete(scenario, &mut run, performance, measures);
                 if let Some(session) = &mut session {
                     session.complete(scenario, &mut run);
+                }
+                if let Some(mistake) = mistake {
+                    run.make_unknown(mistake);
                 }
             }
         }
@@ -248,6 +258,13 @@ fn complete(
     run.cost = run.events;
     let delay = run.origin.since(Time::ZERO);
     run.waits.first_success = run.waits.first_success.map(|wait| wait - wait.min(delay));
+    // A workload may begin late on purpose.
+    let (phase, start) = (
+        setup.length,
+        run.waits.first_success.unwrap_or(setup.length),
+    );
+    run.tested.is_starved =
+        setup.rate() > 0 && (run.outages.share >= 950 || start >= phase - phase / 20);
     // A run that has ended early shows nothing about the rest of its fault phase.
     if let Some(measured) = performance
         .as_ref()

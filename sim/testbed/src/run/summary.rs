@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use netsplit::{Span, Time, Violation};
 
-use super::tested::{Gap, Tested, gaps};
-use super::{Run, Runnable, Verdict, Waits};
+use super::claims::{Claims, Gap, Ledger};
+use super::tested::{Scope, Tested};
+use super::{Run, Runnable, Verdict, Waits, noiseless};
 use crate::quality::StaleAnswer;
 use crate::scenario::ScenarioError;
 use crate::world::GracefulStops;
@@ -119,6 +120,11 @@ fn warnings(scenario: &dyn Runnable, runs: &[Run]) -> Vec<String> {
 impl Summary {
     /// Sums up runs. If they are complete, with all seeds of the file, the expectations over all seeds are checked too.
     pub fn of(scenario: &dyn Runnable, runs: &[Run], is_complete: bool) -> Summary {
+        let scope = if is_complete {
+            Scope::File
+        } else {
+            Scope::Seeds
+        };
         let mut summary = Summary {
             verdict: Verdict::Holds,
             convicted: is_complete && !scenario.violated().is_empty(),
@@ -174,7 +180,7 @@ impl Summary {
         if is_complete {
             summary.expect(scenario, runs);
         }
-        summary.find_gaps(scenario, runs);
+        summary.find_gaps(scenario, runs, scope);
         summary.latencies.sort_unstable();
         summary.converged.sort_unstable();
         summary
@@ -203,28 +209,39 @@ impl Summary {
         }
     }
 
-    /// Finds what passing runs have not tested. A violation ends a run early, so its counts mean nothing.
-    fn find_gaps(&mut self, scenario: &dyn Runnable, runs: &[Run]) {
-        if self.verdict != Verdict::Holds || runs.iter().any(|run| !run.violations.is_empty()) {
-            return;
+    /// Finds what the runs have not tested. A violation ends a run early, so then only the events under `sometimes` count.
+    fn find_gaps(&mut self, scenario: &dyn Runnable, runs: &[Run], scope: Scope) {
+        let mut claims = Claims::default();
+        if self.verdict == Verdict::Holds && runs.iter().all(|run| run.violations.is_empty()) {
+            match noiseless::judge(scenario, runs, &mut self.tested) {
+                Ok(suspended) => claims = suspended,
+                Err((seed, violation)) => {
+                    let how = "without the packet faults under [network], which suspend bounds in time; remove them to replay it";
+                    return self.add_finding(
+                        Verdict::Violated,
+                        format!("seed {seed} fails {how}: {violation}"),
+                    );
+                }
+            }
+            claims.extend(&self.tested.claims(scenario.setup(), scope));
+        } else if self.verdict != Verdict::Violated {
+            self.tested.add_events(scenario.setup(), scope, &mut claims);
         }
-        let phase = scenario.fault_phase();
-        let is_starved = |run: &Run| {
-            let start = run.waits.first_success.unwrap_or(phase);
-            run.outages.share >= 950 || start >= phase - phase / 20
-        };
-        // A workload may begin late on purpose.
-        self.gaps = gaps(
-            &self.tested,
-            scenario.rate() > 0 && runs.iter().all(is_starved),
-        );
-        self.why.extend(self.gaps.iter().map(Gap::to_string));
-        if self.gaps.iter().any(|gap| gap.is_essential) {
-            self.refuse_gaps();
+        self.add_claims(&claims);
+    }
+
+    /// Adds the gaps of further claims, and lets them decide the verdict.
+    pub fn add_claims(&mut self, claims: &Claims) {
+        let ledger = Ledger::of(claims);
+        let verdict = ledger.verdict(Some(self.verdict));
+        let has_only_gaps = self.verdict == Verdict::Holds || !self.gaps.is_empty();
+        for gap in ledger.gaps() {
+            self.add_finding(verdict, gap.to_string());
+            self.gaps.extend(has_only_gaps.then_some(gap));
         }
     }
 
-    /// Removes the gaps, as for a part of the seeds: the others may test what these have not.
+    /// Removes the gaps, as for the first seeds of a file: the others may test what these have not.
     pub fn forget_gaps(&mut self) {
         let gaps = std::mem::take(&mut self.gaps);
         self.why
@@ -232,13 +249,6 @@ impl Summary {
         // Only runs that pass have gaps.
         if !gaps.is_empty() {
             (self.verdict, self.cause) = (Verdict::Holds, None);
-        }
-    }
-
-    /// Makes the verdict of a passing scenario unknown if it has any gap, as `--strict` does.
-    pub fn refuse_gaps(&mut self) {
-        if let (Verdict::Holds, Some(gap)) = (self.verdict, self.gaps.first()) {
-            (self.verdict, self.cause) = (Verdict::Unknown, Some(gap.to_string()));
         }
     }
 
@@ -262,22 +272,6 @@ impl Summary {
                     Verdict::Unknown,
                     format!("no seed violates `{name}` (expected: at least one)"),
                 );
-            }
-        }
-        // A violation ends a run early, so missing events mean nothing then.
-        let broken = self.verdict == Verdict::Violated;
-        let has_faults = runs.iter().any(|run| !run.faults.is_empty());
-        let since = if has_faults {
-            " after the first fault"
-        } else {
-            ""
-        };
-        for note in scenario.sometimes().iter().filter(|_| !broken) {
-            if runs.iter().all(|run| run.notes[*note] == 0) {
-                self.add_finding(Verdict::Unknown, format!(
-                    "event `{}` does not occur{since} for any seed (expected: at least one), so the scenario does not test what it should",
-                    scenario.notes()[*note]
-                ));
             }
         }
     }

@@ -1,17 +1,17 @@
 //! What runs have tested, in numbers: the operations that each guarantee judged, the faults that struck, and the operations that
-//! succeeded. A pass is worth only that much, and [`Gap`]s name what is missing.
+//! succeeded. They are the evidence for the [claims](super::claims) of a scenario.
 
 mod count;
 mod evidence;
-mod gaps;
+mod lacks;
 mod properties;
 
 use netsplit::{Membership, OpKind, Violation};
 
 pub(super) use self::count::{operations, steps};
-pub(super) use self::gaps::gaps;
-pub use self::gaps::{Gap, Subject};
-pub use self::properties::{Properties, Property, PropertyKind};
+pub use self::evidence::Scope;
+pub use self::properties::{ASSERTION_PREFIX, Properties, Property, PropertyKind};
+use super::claims::Claims;
 use crate::name::Name;
 use crate::setup::DisabledGuarantee;
 use crate::world::StoppedProcess;
@@ -38,8 +38,14 @@ pub struct Tested {
     pub left_out: Option<StoppedProcess>,
     /// Whether some run has left out no server.
     pub has_complete_cluster: bool,
-    /// Names under `untested` in the file: gaps that its author knows of.
-    pub accepted: Vec<Name>,
+    /// Whether clients had service for a twentieth of the fault phase at most, in every run.
+    pub is_starved: bool,
+    /// How often each kind of event has occurred after the first fault, or at all in a run without faults.
+    pub events: Vec<u64>,
+    /// Whether some run has had a fault.
+    pub has_faults: bool,
+    /// The claims that only the mode knows of, such as its test commands.
+    pub of_mode: Claims,
     /// First violation of each invariant that ended no run, since the scenario expects another violation.
     pub also_violated: Vec<Violation>,
 }
@@ -130,11 +136,6 @@ impl OperationCount {
 }
 
 impl Tested {
-    /// Whether the file names this gap under `untested`.
-    pub fn accepts(&self, name: &str) -> bool {
-        self.accepted.iter().any(|accepted| accepted == name)
-    }
-
     /// Adds the count of a checker. Those of one name are one guarantee, and often judge the same operations.
     pub(super) fn add_checker(&mut self, count: GuaranteeCount) {
         match self.guarantees.iter_mut().find(|it| it.name == count.name) {
@@ -147,17 +148,22 @@ impl Tested {
         }
     }
 
+    /// Adds what the guarantees have judged in another run of the scenario.
+    pub(super) fn add_guarantees_of(&mut self, run: &Tested) {
+        // A panic in a checker leaves a run without these.
+        if self.guarantees.is_empty() {
+            self.guarantees.clone_from(&run.guarantees);
+        } else {
+            let both = self.guarantees.iter_mut().zip(&run.guarantees);
+            both.for_each(|(sum, more)| sum.add(more));
+        }
+    }
+
     /// Sum over runs of one scenario.
     pub(super) fn sum<'a>(mut runs: impl Iterator<Item = &'a Tested>) -> Tested {
         let mut sum = runs.next().cloned().unwrap_or_default();
         for run in runs {
-            // A panic in a checker leaves a run without these.
-            if sum.guarantees.is_empty() {
-                sum.guarantees.clone_from(&run.guarantees);
-            } else {
-                let both = sum.guarantees.iter_mut().zip(&run.guarantees);
-                both.for_each(|(sum, more)| sum.add(more));
-            }
+            sum.add_guarantees_of(run);
             let faults = sum.faults.iter_mut().zip(&run.faults);
             faults.for_each(|(sum, more)| sum.add(more));
             let operations = sum.operations.iter_mut().zip(&run.operations);
@@ -165,6 +171,11 @@ impl Tested {
             sum.left_out = sum.left_out.or_else(|| run.left_out.clone());
             sum.has_complete_cluster |= run.has_complete_cluster;
             sum.properties.add(&run.properties);
+            sum.is_starved &= run.is_starved;
+            sum.has_faults |= run.has_faults;
+            let events = sum.events.iter_mut().zip(&run.events);
+            events.for_each(|(sum, more)| *sum += more);
+            sum.of_mode.extend(&run.of_mode);
             sum.needs_no_writes |= run.needs_no_writes;
             for violation in &run.also_violated {
                 sum.add_violation(violation);

@@ -16,6 +16,7 @@ use crate::faults::target::Zones;
 use crate::faults::{FaultLimits, FaultSpec, FindsRemedy, Reader, kinds};
 use crate::name::{Class, Name, texts};
 use crate::setup::OptionalChecks;
+use crate::setup::{CONTROLS, SETTINGS, SETUP, WORKLOAD};
 use crate::world::REWRITE_KEEPS_STATE;
 
 /// Fault model that allows every fault.
@@ -137,10 +138,8 @@ impl<'a> Validator<'a> {
         }
         let clock = self.clock(&file.clock)?;
         contract.allow_for_drift(clock);
-        self.check_recovery_limit(
-            file.expect.recovers_within.as_ref(),
-            contract.recovery_timeout,
-        );
+        let recovers_within = file.expect.recovers_within.as_ref();
+        self.check_recovery_limit(recovers_within, contract.recovery_timeout);
         let operations = self.mode.operations.iter();
         let mut setup = Setup {
             mode: self.mode.name,
@@ -164,6 +163,8 @@ impl<'a> Validator<'a> {
             waits_for_setup: false,
             start_seed: None,
             ends_at_violation: false,
+            survives: Vec::new(),
+            inputs: std::collections::BTreeMap::new(),
             drivers: 0,
             calm: self.recovery_scope(file.heal.as_ref())?,
             network,
@@ -375,9 +376,9 @@ impl<'a> Validator<'a> {
         names: Option<Spanned<Names>>,
         violable: &[&'static str],
     ) -> Result<Vec<Name>, ScenarioError> {
-        if names.is_none() {
+        let Some(names) = names else {
             return Ok(Vec::new());
-        }
+        };
         let usual = (self.mode.contract)(super::USUAL_SERVERS).guarantees;
         let guarantees = violable
             .iter()
@@ -388,14 +389,25 @@ impl<'a> Validator<'a> {
         let guarantees = guarantees.chain(["available", "prompt"]);
         let operations = self.mode.operation_names();
         let known = guarantees.chain(kinds().map(|it| it.key)).chain(operations);
-        let known =
-            SortedSet::from_iter(known.chain([crate::setup::WORKLOAD, crate::setup::SETTINGS]));
+        let mut known = SortedSet::from_iter(known.chain([WORKLOAD, SETTINGS, CONTROLS]));
+        let has_guests = self.mode.hosts_programs;
+        if has_guests {
+            // Checks on logs are events.
+            known.extend(self.mode.events.iter().map(|event| &**event));
+            known.extend([SETUP, "assertion", "commands_succeed", "history"]);
+        }
         let known = Vec::from_iter(known);
-        let places = self.among(names, &known, "guarantee, fault or operation")?;
-        Ok(places
-            .into_iter()
-            .map(|place| known[place].to_owned().into())
-            .collect())
+        let checked = |name: &String| {
+            // Only a run shows the assertions and the test commands of guests. A wrong name accepts nothing.
+            let is_of_guest = name.starts_with("assertion: ")
+                || name.contains('/')
+                || name.parse::<NodeId>().is_ok();
+            if !(has_guests && is_of_guest) {
+                self.find(name, names.span(), "guarantee, fault or operation", &known)?;
+            }
+            Ok(name.clone().into())
+        };
+        names.get_ref().0.iter().map(checked).collect()
     }
 
     fn among(

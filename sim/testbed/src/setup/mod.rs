@@ -25,7 +25,11 @@ use netsplit_checkers::fault_log::UsualDelays;
 use netsplit_checkers::membership;
 
 /// Name under `untested` for operations in general: that none succeeds, or that none writes.
-pub(crate) const WORKLOAD: &str = "workload";
+pub const WORKLOAD: &str = "workload";
+/// Name under `untested` of checks that need not notice the controls.
+pub const CONTROLS: &str = "controls";
+/// Name under `untested` of a harness that never says that it is set up.
+pub const SETUP: &str = "setup";
 
 /// Name under `untested` that accepts the warnings about the settings of a file.
 pub(crate) const SETTINGS: &str = "settings";
@@ -103,6 +107,10 @@ pub struct Setup {
     pub drivers: usize,
     /// Whether the history is checked while a run goes on, and a violation ends it.
     pub ends_at_violation: bool,
+    /// The kinds of faults that the file itself lists for sweeps. A sweep must show that they affect the system.
+    pub survives: Vec<String>,
+    /// A hash of each variable and mounted file that its runs depend on, by a description such as "the variable `TAG`".
+    pub inputs: std::collections::BTreeMap<String, String>,
     /// Placement of nodes.
     pub zones: Zones,
     /// Links.
@@ -133,7 +141,7 @@ pub struct Setup {
     /// Names of the operations.
     pub operations: Vec<Name>,
     /// The checkers of its guarantees, whose bounds allow for the drift of its clocks.
-    pub(crate) checkers: Arc<netsplit_checkers::Checkers>,
+    pub checkers: Arc<netsplit_checkers::Checkers>,
     /// Terms of its membership protocol, if it has one.
     pub(crate) membership: Option<membership::Terms>,
     /// Parts that heal after the fault phase.
@@ -317,6 +325,15 @@ impl<M: Mode> Scenario<M> {
 }
 
 impl Setup {
+    /// Operations a second that all clients together should begin in the fault phase; 0 if the load has phases.
+    pub fn rate(&self) -> u64 {
+        if !self.workload.phases.is_empty() {
+            return 0;
+        }
+        let clients = Span::secs(u64::from(self.workload.clients));
+        clients.as_nanos() / self.workload.interval.as_nanos().max(1)
+    }
+
     /// Size of the largest value of the workload, in bytes.
     pub fn largest_value(&self) -> u32 {
         let others = self.value_edges.sizes.iter().copied();

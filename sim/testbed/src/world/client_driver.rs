@@ -366,6 +366,15 @@ impl Environment<'_> {
         nodes.schedule(self.clients.deadline, EnvEvent::RecoveryDeadline);
     }
 
+    /// Gives a recovery that has begun its whole time again.
+    pub(crate) fn postpone_deadline(&mut self, nodes: &mut dyn Processes) {
+        let deadline = self.now + self.setup.recovery_timeout();
+        if self.clients.deadline < deadline {
+            self.clients.deadline = deadline;
+            nodes.schedule(deadline, EnvEvent::RecoveryDeadline);
+        }
+    }
+
     /// Beginning of the last quarter of the time for the recovery.
     pub(crate) fn last_quarter(&self) -> Time {
         let deadline = self.clients.deadline.since(Time::ZERO);

@@ -254,6 +254,10 @@ pub(crate) struct Environment<'a> {
     pub(crate) schedule: FaultSchedule,
     pub(crate) watch: Option<Box<Watch>>,
     pub(crate) probe: Option<Box<Probe>>,
+    /// Whether its network has packet faults that never end.
+    pub(crate) is_noisy: bool,
+    /// The mistake of a test that has ended the run.
+    pub(crate) mistake: Option<String>,
     pub(crate) observations: Option<Observations>,
     pub(crate) log: FaultLog,
     pub(crate) stats: RunStats,
@@ -294,6 +298,8 @@ impl<'a> Environment<'a> {
             schedule: FaultSchedule::new(seed, setup),
             watch: Watch::of(setup),
             probe: None,
+            mistake: None,
+            is_noisy: setup.network.packet_faults != Default::default(),
             observations: None,
             steps: 0,
             log: FaultLog::new(ids[..servers].to_vec()),

@@ -44,7 +44,7 @@ use std::ops::Range;
 use std::rc::Rc;
 
 use netsplit::hash::mix;
-use netsplit::{Mode, Outbox, Time};
+use netsplit::{Mode, NegativeControl, Outbox, Time};
 use netsplit_checkers::history::History;
 use rustc_hash::FxHasher;
 
@@ -244,6 +244,16 @@ impl<'a, M: Mode> World<'a, M> {
         self.control.lookout = None;
         self.nodes.rewrites = None;
         self
+    }
+
+    /// Leaves out the packet faults under `[network]`.
+    pub(crate) fn leave_out_packet_faults(&mut self) {
+        (self.env.is_noisy, self.env.network.packet_faults) = Default::default();
+    }
+
+    /// Makes the run a control. The faults of one that is for good never heal.
+    pub(crate) fn break_on_purpose(&mut self, control: NegativeControl) {
+        (self.env.schedule.heals, self.control.lookout) = (!control.is_for_good(), None);
     }
 
     /// Adds an inspector.

@@ -38,6 +38,8 @@ pub struct RunFacts {
     pub lost: Vec<netsplit::OpId>,
     /// Faults that never took effect, so that the run shows less than intended.
     pub unknown: Vec<String>,
+    /// The mistake of a test that has ended the run.
+    pub(crate) mistake: Option<String>,
     /// How often each fault and step was due, and struck.
     pub fault_counts: Vec<FaultCount>,
     /// End of the fault phase. The code of a test ends it before the `duration` of its scenario.
@@ -123,6 +125,7 @@ impl Environment<'_> {
             } else {
                 Vec::new()
             },
+            mistake: self.mistake,
             fault_counts: self.schedule.counts(self.setup),
             phase_end: self.schedule.ended.min(self.origin + self.setup.length),
             also_violated: self.also_violated,

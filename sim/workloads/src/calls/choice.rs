@@ -154,7 +154,12 @@ pub fn custom<P: Calling>(options: &impl Choice, asked: &[char]) -> Vec<CustomGu
     let of_guarantee = |&(name, workload): &(&'static str, &str)| match name {
         REPLICAS_AGREE => {
             let about = "in the end every server returns the same value for each key";
-            Some(CustomGuarantee::new(name, about, replicas_agree).eventual())
+            let guarantee = CustomGuarantee::new(name, about, replicas_agree);
+            Some(
+                guarantee
+                    .eventual()
+                    .convicting(&[netsplit::NegativeControl::Separate]),
+            )
         }
         _ if workload == STORE => None,
         _ => Some(

@@ -156,6 +156,10 @@ impl Checker for Members {
                 .then(|| Requirement::FaultFree(self.bound())),
         }
     }
+
+    fn controls(&self) -> &'static [NegativeControl] {
+        &[]
+    }
 }
 
 /// Keeps the earliest violation.

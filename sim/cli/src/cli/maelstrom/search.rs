@@ -10,6 +10,7 @@ use std::sync::Mutex;
 use netsplit_program::{MODE, Record, record};
 use netsplit_report::output::lock;
 use netsplit_testbed::run::Verdict;
+use netsplit_testbed::run::claims::{ClaimKind, Evidence, Ledger, WORKLOAD};
 use netsplit_testbed::scenario::{ScenarioError, Source};
 
 use super::flags::TestArgs;
@@ -62,6 +63,8 @@ pub(super) struct Found {
     pub(super) unknown: u64,
     /// Number of those that have tested nothing. They are neither valid nor counted as unknown.
     pub(super) idle: u64,
+    /// The claims of those without a violation.
+    pub(super) ledger: Ledger,
     /// Figures over the valid ones.
     pub(super) spread: Spread,
     /// Whether the search has come to its end, and was not interrupted.
@@ -78,6 +81,12 @@ impl Found {
             self.seeds.start
         };
         self.seeds = first..seed + 1;
+        if verdict != Verdict::Violated {
+            let mut claims = recorded.record.claims.clone();
+            let lack = results::lack(&recorded.record).map(str::to_owned);
+            claims.add(ClaimKind::History, WORKLOAD, Evidence::unless(lack, 1));
+            self.ledger.add(&claims);
+        }
         // The verdict of a run that has tested something.
         let weight = |it: &Record| results::lack(it).is_none().then(|| it.run.verdict());
         match verdict {

@@ -62,7 +62,7 @@ fn without_place(error: &ScenarioError) -> Report {
     miette!("{}", error.without_place())
 }
 
-fn exit_code_of(record: &Record) -> u8 {
+fn exit_code_of(found: &Found, record: &Record) -> u8 {
     match record
         .run
         .violations
@@ -70,7 +70,7 @@ fn exit_code_of(record: &Record) -> u8 {
         .any(|it| CRASHES.contains(&it.broken))
     {
         true => CRASH,
-        false => exit_code::code(Some(results::verdict(record))),
+        false => exit_code::code(Some(found.ledger.verdict(Some(record.run.verdict())))),
     }
 }
 
@@ -88,6 +88,9 @@ fn conclusion(found: &Found, worst: &Record) -> String {
         return format!(
             "Analysis unknown. No violation with {seeds}, but no verdict on {undecided}."
         );
+    }
+    if let Some(gap) = found.ledger.gaps().next() {
+        return format!("Analysis unknown. No violation with {seeds}, but {gap}.");
     }
     let mut line = format!("Everything looks good! Valid with {seeds}");
     if found.idle > 0 {
@@ -185,7 +188,7 @@ impl<'a> Test<'a> {
         };
         let (record, run) = (&worst.record, &worst.record.run);
         self.store(worst, Path::new(""))?;
-        self.print_logs(worst)?;
+        self.print_logs(worst, exit_code_of(found, &worst.record))?;
         let figures = summary::figures(record, &found.spread);
         print(&format!(
             "\nseed {}\n{figures}{}",
@@ -201,7 +204,7 @@ impl<'a> Test<'a> {
         if results::verdict(record) != Verdict::Holds {
             self.print_replay(worst);
         }
-        let (seeds, code) = (summary::seeds(&found.seeds), exit_code_of(record));
+        let (seeds, code) = (summary::seeds(&found.seeds), exit_code_of(found, record));
         let (line, code) = match run.verdict() {
             Verdict::Violated => {
                 let word = if code == CRASH {
@@ -238,11 +241,11 @@ impl<'a> Test<'a> {
     }
 
     /// Prints what the flags `--log-...` ask for. Messages take another run.
-    fn print_logs(&self, recorded: &Recorded) -> Result<(), Report> {
+    fn print_logs(&self, recorded: &Recorded, code: u8) -> Result<(), Report> {
         let (sends, receipts) = (self.args.log_net_send, self.args.log_net_recv);
         if (sends || receipts) && !interrupt::asked() {
             let scenario = MODE.read(&recorded.source)?;
-            interrupt::reported(exit_code_of(&recorded.record));
+            interrupt::reported(code);
             trace::with_layer(NetLog { sends, receipts }, || {
                 scenario.run_inline(recorded.record.run.seed)
             });

@@ -18,9 +18,9 @@ fn missed_rate(scenario: &dyn Runnable, run: &Run) -> Option<String> {
 
 /// What a run without a violation has not tested, and whether it passes for all that.
 fn without_violation(scenario: &dyn Runnable, run: &Run) -> impl Iterator<Item = String> {
-    let verdict = match run.tested.missing_evidence().is_empty() {
-        true => "  no violation",
-        false => "  UNKNOWN no violation, but this run proves nothing",
+    let verdict = match tested::ledger_of_run(scenario, run).verdict(Some(Verdict::Holds)) {
+        Verdict::Holds => "  no violation",
+        _ => "  UNKNOWN no violation, but this run proves nothing",
     };
     let gaps = tested::gaps_of_run(scenario, run).into_iter();
     let gaps = gaps.map(|gap| format!("  not tested: {gap}"));

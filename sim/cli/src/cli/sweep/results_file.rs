@@ -1,5 +1,6 @@
 //! The file of `sweep --json`: a new one, or one that `--resume` goes on with.
 
+use std::collections::BTreeMap;
 use std::fs::OpenOptions;
 use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::path::Path;
@@ -37,6 +38,10 @@ pub(super) fn earlier(args: &SweepArgs, generator: Generator) -> Result<Earlier,
     let mode = generator.mode;
     let (mut sum, mut done) = (SweepSummary::default(), ResumedSeeds::default());
     let goals = mode.goals();
+    let inputs = match args.resume && mode.sweeps_files() {
+        true => generator.read(0)?.setup().inputs.clone(),
+        false => BTreeMap::new(),
+    };
     let lines = match &args.json {
         Some(path) if args.resume && path.exists() => Some(resume(path, |earlier| {
             let stored = sweep_name(&earlier.mode, earlier.generator(mode));
@@ -49,6 +54,9 @@ pub(super) fn earlier(args: &SweepArgs, generator: Generator) -> Result<Earlier,
             check_build(&earlier)?;
             if let Some(file) = earlier.executed.changed().next() {
                 return Err(format!("{file} has changed since this result was written"));
+            }
+            if let Some(name) = earlier.other_input(&inputs) {
+                return Err(format!("{name} has changed since this result was written"));
             }
             if done.is_empty() {
                 check_repeatable(mode, &earlier)?;

@@ -30,9 +30,15 @@ impl Client {
         let is_done = run.is_open() && run.starting.is_empty();
         let patience = options.recovery + COMMAND_TIMEOUT * options.setup.len() as u64;
         self.waited_for_setup = self.waited_for_setup + POLL_INTERVAL;
-        run.is_setup_overdue |=
-            !is_done && options.times_from == TimesFrom::Setup && self.waited_for_setup > patience;
-        match is_done || run.is_setup_overdue {
+        // A composer has its own patience.
+        if !is_done
+            && options.times_from == TimesFrom::Setup
+            && self.waited_for_setup > patience
+            && run.composer.is_none()
+        {
+            run.overdue = Some("the servers are not ready, or `setup` has not ended".to_owned());
+        }
+        match is_done || run.overdue.is_some() {
             true => run.orders.push(Order::SetUp),
             false => out.arm(Timer::Setup, POLL_INTERVAL),
         }

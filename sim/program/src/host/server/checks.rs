@@ -1,7 +1,7 @@
-//! The lines of a server's log as claims.
+//! The lines of a server's log as statements.
 
 use netsplit::InvariantViolation;
-use netsplit_checkers::claims::{Claim, NEVER_LESS, Rule};
+use netsplit_checkers::statements::{NEVER_LESS, Rule, Statement};
 
 use super::Server;
 use crate::system::installation::Pattern;
@@ -44,7 +44,7 @@ impl Server {
         let class = leads
             .then(|| run.nodes[&server].class.to_string())
             .filter(|_| self.system.options.nodes.len() > 1);
-        let claim = Claim {
+        let statement = Statement {
             rule,
             check,
             key: joined(groups.into_iter().chain(class), ", "),
@@ -56,7 +56,7 @@ impl Server {
             invariant,
             evidence,
             ..
-        }) = run.claims.add(claim)
+        }) = run.statements.add(statement)
         {
             run.fail(
                 if leads { ONE_LEADER } else { invariant },
@@ -65,9 +65,9 @@ impl Server {
         }
     }
 
-    /// How the last reports of the servers that `count` differ, if they do.
-    pub(crate) fn disagreement(&self, counts: impl Fn(netsplit::NodeId) -> bool) -> Option<String> {
-        self.shared.borrow().claims.disagreement(counts)
+    /// How the last reports of these servers differ, if they do.
+    pub(crate) fn disagreement(&self, servers: &[netsplit::NodeId]) -> Option<String> {
+        self.shared.borrow().statements.disagreement(servers)
     }
 
     pub(crate) fn is_member(&self) -> bool {

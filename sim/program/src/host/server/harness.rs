@@ -1,25 +1,26 @@
 //! The test commands and the health check of a server.
 
-use netsplit::{Outbox, Span};
+use netsplit::{Outbox, Span, Time};
 use netsplit_supervisor::{CommandId, Ending};
 use netsplit_testbed::run::tested::PropertyKind;
 
 use super::{Phase, Server};
+use crate::harness::composer::{Kill, PATIENCE};
 use crate::output::trace_note;
 use crate::system::mode::{COMMANDS_SUCCEED, System, Timer};
-use crate::system::shared::Run;
+use crate::system::shared::{Aim, Run, world_time};
 
 /// How often a server asks the composer.
 pub(super) const POLL_INTERVAL: Span = Span::millis(50);
 /// The time between two health checks of a server that starts. Docker's interval only delays what waits for it.
 const HEALTH_INTERVAL: Span = Span::millis(500);
-const HEALTH_TIMEOUT: Span = Span::secs(10);
 /// A container without a health check that has not listened for so long is ready.
 const SILENT_START: Span = Span::secs(5);
 
 /// A test command that runs.
 pub(super) struct RunningTest {
     index: usize,
+    since: Time,
     is_killed: bool,
 }
 
@@ -37,23 +38,20 @@ impl Server {
         if self.polls(run) {
             out.arm(Timer::Poll, POLL_INTERVAL);
         }
-        let Some(composer) = &mut run.composer else {
-            return false;
-        };
-        let (due, kills, guest) = (
-            composer.take_due(self.me),
-            composer.kills,
-            self.guest().cloned(),
-        );
-        let mut is_busy = !due.is_empty();
-        for (id, test) in self
-            .tests
-            .iter_mut()
-            .filter(|(_, test)| kills && !test.is_killed)
+        if run.lacks_signal
+            && run.logs_without_signal.is_empty()
+            && !self.installation.tests.is_empty()
         {
-            guest.iter().for_each(|guest| guest.kill_command(*id));
-            (test.is_killed, is_busy) = (true, true);
+            run.logs_without_signal =
+                format!("\n  {} has the test commands{}", self.me, self.last_lines());
         }
+        let has_killed = self.kill_tests(run);
+        let due = run
+            .composer
+            .as_mut()
+            .map(|composer| composer.take_due(self.me))
+            .unwrap_or_default();
+        let (is_busy, guest) = (has_killed || !due.is_empty(), self.guest().cloned());
         for index in due {
             let (file, command) = &self.installation.tests[index];
             let Ok(guest) = &guest else {
@@ -67,6 +65,7 @@ impl Server {
                     id,
                     RunningTest {
                         index,
+                        since: world_time(),
                         is_killed: false,
                     },
                 )),
@@ -80,6 +79,59 @@ impl Server {
         is_busy
     }
 
+    /// The end of its log, for the report of a failure.
+    pub(super) fn last_lines(&self) -> String {
+        self.hosted
+            .as_ref()
+            .map(|hosted| hosted.log.last_lines())
+            .unwrap_or_default()
+    }
+
+    /// Kills the test commands that have had their time, and reports where they wait. Returns whether there are any.
+    fn kill_tests(&mut self, run: &mut Run) -> bool {
+        let Ok(guest) = self.guest().cloned() else {
+            return false;
+        };
+        let alive = self.tests.iter().filter(|(_, test)| !test.is_killed);
+        let due = Vec::from_iter(alive.filter_map(|(id, test)| {
+            Some((
+                *id,
+                test.index,
+                run.composer.as_ref()?.kill(self.me, test.index)?,
+            ))
+        }));
+        for (id, index, kill) in &due {
+            let name = self.installation.tests[*index].0.name();
+            let waits = || {
+                String::from_iter(
+                    guest
+                        .waits(Some(*id))
+                        .iter()
+                        .map(|line| format!("\n  {line}")),
+                ) + &self.last_lines()
+            };
+            match kill {
+                Kill::Allowed => {}
+                Kill::NeverEnds => run.doubts.push(format!(
+                    "the test command `{name}` has not ended, and does not end within {} without faults either. If it only needs more \
+                     time, raise `recovery` under [options]{}",
+                    self.system.options.recovery * PATIENCE,
+                    waits()
+                )),
+                Kill::Hangs(calm, waited) => {
+                    run.assertions.note(&name, PropertyKind::Command, Some(false));
+                    let text = format!("the test command `{name}` hangs: it has not ended {waited} after the last fault, and takes {calm} without faults");
+                    run.fail(COMMANDS_SUCCEED, text + &waits());
+                }
+            }
+            guest.kill_command(*id);
+            self.tests
+                .entry(*id)
+                .and_modify(|test| test.is_killed = true);
+        }
+        !due.is_empty()
+    }
+
     /// Takes the end of a command, if it is a test or the health check.
     pub(super) fn end_own_command(
         &mut self,
@@ -90,13 +142,21 @@ impl Server {
         let has_passed = *ending == Ending::Exit(0);
         if self.health_check.take_if(|check| check == id).is_some() {
             trace_note(format_args!("its health check {ending}"));
+            let missing = self.symptoms.missing_behind(Some(*id), ending);
+            let cause = missing.map_or(String::new(), |missing| format!(", since {missing}"));
+            self.symptoms.health = Some(format!("its health check {ending}{cause}"));
             match has_passed {
                 true => self.become_ready(run, out),
                 false => out.arm(Timer::Health, HEALTH_INTERVAL),
             }
             return true;
         }
-        let Some(RunningTest { index, is_killed }) = self.tests.remove(id) else {
+        let Some(RunningTest {
+            index,
+            since,
+            is_killed,
+        }) = self.tests.remove(id)
+        else {
             return false;
         };
         let name = self.installation.tests[index].0.name();
@@ -104,19 +164,25 @@ impl Server {
         run.composer
             .iter_mut()
             .for_each(|composer| composer.on_end(self.me, index, is_killed));
-        if !is_killed {
-            run.assertions
-                .note(&name, PropertyKind::Command, Some(has_passed));
+        if is_killed {
+            return true;
         }
-        if !is_killed && !has_passed {
-            let log = self
-                .hosted
-                .as_ref()
-                .map(|hosted| hosted.log.last_lines())
-                .unwrap_or_default();
+        if let Some(missing) = self.symptoms.missing_behind(Some(*id), ending) {
+            run.give_up(format!(
+                "{missing}, so the test command `{name}` {ending}{}",
+                self.last_lines()
+            ));
+            return true;
+        }
+        if run.aim == Aim::Command(name.clone()) {
+            run.end_trial(world_time().since(since));
+        }
+        run.assertions
+            .note(&name, PropertyKind::Command, Some(has_passed));
+        if !has_passed {
             run.fail(
                 COMMANDS_SUCCEED,
-                format!("the test command `{name}` {ending}{log}"),
+                format!("the test command `{name}` {ending}{}", self.last_lines()),
             );
         }
         true
@@ -145,7 +211,15 @@ impl Server {
             (None, Some(command)) => match guest.run_command(command.program.clone()) {
                 Ok(id) => {
                     self.health_check = Some(id);
-                    out.arm(Timer::Health, HEALTH_TIMEOUT);
+                    let times = self
+                        .installation
+                        .container
+                        .as_ref()
+                        .map(|container| container.health_times);
+                    out.arm(
+                        Timer::Health,
+                        times.map_or(HEALTH_INTERVAL, |times| times.timeout),
+                    );
                 }
                 Err(why) => {
                     run.give_up(format!("the health check of {} cannot run: {why}", self.me))

@@ -41,7 +41,7 @@ impl Server {
                 } else {
                     Harm::FlippedBit
                 };
-                run.claims.forget(me);
+                run.statements.forget(me);
                 let storage = run.storages.get_mut(&me);
                 match (
                     storage.map_or(Ok(false), |it| {

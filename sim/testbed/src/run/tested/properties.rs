@@ -4,6 +4,11 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use crate::run::claims::{ClaimKind, Claims, Evidence};
+
+/// Under `untested` an assertion is called so, with its message behind.
+pub const ASSERTION_PREFIX: &str = "assertion: ";
+
 /// The kinds of Antithesis' assertions, and a test command.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -115,15 +120,42 @@ impl Properties {
         all.map(|(message, _)| message)
     }
 
-    /// A sentence for each that needs some run, and has had none.
-    pub fn unmet(&self) -> impl Iterator<Item = String> {
-        self.0.iter().filter_map(|(message, property)| {
-            Some(format!(
-                "the assertion `{message}` ({}) {}",
-                property.kind.name(),
-                property.lacks()?
-            ))
-        })
+    /// The messages of those that have failed a run.
+    pub fn violated(&self) -> impl Iterator<Item = &String> {
+        let all = self.0.iter();
+        all.filter(|(_, property)| property.kind.is_safety() && property.failed > 0)
+            .map(|(message, _)| message)
+    }
+
+    /// The runs in which the one with this message was true.
+    pub fn held(&self, message: &str) -> u64 {
+        self.0.get(message).map_or(0, |property| property.held)
+    }
+
+    /// Whether there is one that can fail a run.
+    pub fn can_fail(&self) -> bool {
+        self.0.values().any(|property| property.kind.is_safety())
+    }
+
+    /// Adds a claim for each assertion that needs some run.
+    pub fn add_claims(&self, claims: &mut Claims) {
+        use PropertyKind::{Always, Reachable, Sometimes};
+        for (message, property) in self
+            .0
+            .iter()
+            .filter(|(_, it)| matches!(it.kind, Always | Sometimes | Reachable))
+        {
+            let kind = property.kind.name();
+            let lack = property
+                .lacks()
+                .map(|why| format!("the assertion `{message}` ({kind}) {why}"));
+            let name = format!("{ASSERTION_PREFIX}{message}");
+            claims.add(
+                ClaimKind::Assertion,
+                name,
+                Evidence::unless(lack, property.held),
+            );
+        }
     }
 
     /// A table of them all, with its heading; no line if there is none.
@@ -165,13 +197,22 @@ mod tests {
             (0..3).for_each(|_| run.note("retries", PropertyKind::Sometimes, Some(holds)));
             run
         };
+        let unmet = |properties: &Properties| {
+            let mut claims = Claims::default();
+            properties.add_claims(&mut claims);
+            Vec::from_iter(
+                crate::run::claims::Ledger::of(&claims)
+                    .gaps()
+                    .map(|gap| gap.text),
+            )
+        };
         let mut sum = run(false);
         assert_eq!(
-            Vec::from_iter(sum.unmet()),
+            unmet(&sum),
             ["the assertion `retries` (sometimes) was never true"]
         );
         sum.add(&run(true));
-        assert_eq!(sum.unmet().count(), 0);
+        assert_eq!(unmet(&sum).len(), 0);
         assert_eq!((sum.0["retries"].held, sum.0["retries"].failed), (1, 1));
         assert!(!sum.has_evidence());
     }

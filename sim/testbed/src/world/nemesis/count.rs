@@ -13,8 +13,8 @@ use crate::setup::Setup;
 pub struct FaultCount {
     /// Key of the fault, such as `wipe`, or operation of the step.
     pub key: Name,
-    /// Line in the file.
-    pub line: usize,
+    /// Line in the file; none if a test has ordered it.
+    pub line: Option<usize>,
     /// Whether it is a step.
     pub is_step: bool,
     /// Number of runs that are counted.
@@ -74,11 +74,20 @@ impl FaultSchedule {
     /// A count for each fault and step of the scenario, in its order.
     pub(crate) fn counts(&self, setup: &Setup) -> Vec<FaultCount> {
         let of_specs = self.faults.chunk_by(|one, next| one.spec == next.spec);
-        of_specs.map(|faults| count(faults, setup)).collect()
+        let keys = Vec::from_iter(setup.fault_keys.iter().chain(&self.ordered_keys));
+        let is_written = |spec| spec < setup.faults.len();
+        let of_spec = |faults: &[ScheduledFault]| {
+            count(
+                faults,
+                keys.get(faults[0].spec).copied(),
+                is_written(faults[0].spec),
+            )
+        };
+        of_specs.map(of_spec).collect()
     }
 }
 
-fn count(of_spec: &[ScheduledFault], setup: &Setup) -> FaultCount {
+fn count(of_spec: &[ScheduledFault], key: Option<&Name>, is_written: bool) -> FaultCount {
     let first = &of_spec[0];
     let due = of_spec
         .iter()
@@ -93,12 +102,8 @@ fn count(of_spec: &[ScheduledFault], setup: &Setup) -> FaultCount {
     };
     let missed = || of_spec.iter().filter(|it| !it.took_effect);
     FaultCount {
-        key: setup
-            .fault_keys
-            .get(first.spec)
-            .cloned()
-            .unwrap_or("fault".into()),
-        line: first.line,
+        key: key.cloned().unwrap_or("fault".into()),
+        line: is_written.then_some(first.line),
         is_step: first.is_step(),
         runs: 1,
         due: struck.max(due.count() as u64),

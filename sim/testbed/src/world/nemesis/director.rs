@@ -11,6 +11,7 @@ use netsplit::{Span, Time};
 use super::ScheduledFault;
 use super::starts::Start;
 use crate::faults::FaultSpec;
+use crate::name::Name;
 use crate::random::{Key, Purpose};
 use crate::world::StoppedProcess;
 use crate::world::environment::{Environment, Processes};
@@ -26,14 +27,18 @@ pub enum Order {
     SetUp,
     /// The machines and the network go on with other draws, which depend on this seed.
     Vary(u64),
-    /// A fault begins now, or as soon as its targets match. Its `at`, `after` and `every` do not count.
-    Strike(Box<FaultSpec>),
+    /// A fault with this key begins now, or as soon as its targets match. Its `at`, `after` and `every` do not count.
+    Strike(Name, Box<FaultSpec>),
     /// The fault of the `Strike` with this index ends now.
     End(usize),
     /// All faults end now, and no other begins for so long.
     Calm(Span),
     /// The fault phase ends, and the recovery begins.
     Recover,
+    /// The time for the recovery begins anew, since something of the test itself still runs.
+    Postpone,
+    /// The run ends with an unknown verdict, since the test has made this mistake.
+    GiveUp(String),
     /// The run ends.
     Finish,
 }
@@ -71,7 +76,12 @@ impl Environment<'_> {
                 Order::SetUp if self.set_up.is_some() => {}
                 Order::SetUp => self.end_setup(nodes),
                 Order::Vary(seed) => self.vary_machines(nodes, mix(seed)),
-                Order::Strike(spec) => self.strike_now(nodes, &spec),
+                Order::Strike(key, spec) => {
+                    self.schedule.ordered_keys.push(key);
+                    self.strike_now(nodes, &spec);
+                }
+                Order::Postpone => self.postpone_deadline(nodes),
+                Order::GiveUp(mistake) => (self.mistake, self.over) = (Some(mistake), true),
                 Order::End(index) => self.end_now(nodes, self.setup.faults.len() + index),
                 Order::Calm(span) => self.calm(nodes, span),
                 Order::Recover if self.over || self.schedule.over => {}

@@ -4,7 +4,7 @@ use netsplit::{NodeId, SortedSet};
 
 use crate::faults::FaultAction;
 use crate::world::environment::{Environment, Processes};
-use crate::world::net::network::{PacketFaults, pairs};
+use crate::world::net::network::pairs;
 use netsplit_checkers::fault_log::{Cause, Scope};
 
 /// Kind under which the log keeps an action.
@@ -96,7 +96,7 @@ impl Environment<'_> {
 
     /// Logs permanent packet faults: under these, no guarantee that depends on time holds.
     pub(crate) fn log_packet_faults(&mut self) {
-        if self.setup.network.packet_faults != PacketFaults::default() {
+        if self.is_noisy {
             let fault = (Scope::All, Cause::Network);
             self.log.fault_toggled(fault, true, None, self.now);
         }

@@ -55,6 +55,10 @@ pub(crate) struct FaultSchedule {
     pub(crate) over: bool,
     /// No fault begins before this time.
     calm_until: Time,
+    /// Whether the faults end with the fault phase.
+    pub(crate) heals: bool,
+    /// The key of each fault that a test has ordered.
+    ordered_keys: Vec<crate::name::Name>,
     /// When it ended, or [`Time::NEVER`].
     pub(crate) ended: Time,
     /// For each specification, the fault that waits for its event or for a matching target.
@@ -163,6 +167,8 @@ impl FaultSchedule {
             records: Vec::new(),
             over: false,
             calm_until: Time::ZERO,
+            heals: true,
+            ordered_keys: Vec::new(),
             ended: Time::NEVER,
             waiting: SortedMap::new(),
             triggers: Vec::new(),

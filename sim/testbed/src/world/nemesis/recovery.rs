@@ -45,7 +45,9 @@ impl Environment<'_> {
             self.machines[slot].broken = true;
         }
         self.break_others(nodes, &recovering);
-        self.heal(nodes, &recovering);
+        if self.schedule.heals {
+            self.heal(nodes, &recovering);
+        }
         self.log_recovery(&recovering);
         let replica_reads = nodes.replica_reads(self);
         let (contract, workload) = (&self.setup.contract, &mut self.clients.workload);

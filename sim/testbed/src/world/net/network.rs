@@ -68,7 +68,7 @@ struct ActiveRule {
 pub struct Network {
     /// Whether an external network carries the messages. Then they arrive there when they are sent.
     external: bool,
-    packet_faults: PacketFaults,
+    pub(crate) packet_faults: PacketFaults,
     capacity: Option<LinkCapacity>,
     /// Bytes on each link between servers, with headers; empty unless the run is measured.
     sent_bytes: Vec<u64>,

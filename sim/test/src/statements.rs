@@ -4,14 +4,14 @@ use std::fmt::Display;
 
 use netsplit::{Cluster, InvariantViolation, NodeId};
 use netsplit_async::Async;
-use netsplit_checkers::claims::{Claim, Claims, Rule};
+use netsplit_checkers::statements::{Rule, Statement, Statements};
 
 use crate::node::Node;
 use crate::service::{Planned, TestRun};
 
 /// The reports of one run, and the violations that the world has not taken yet.
 #[derive(Default)]
-pub(crate) struct Reports(Claims, Vec<InvariantViolation>);
+pub(crate) struct Reports(Statements, Vec<InvariantViolation>);
 
 impl Reports {
     pub(crate) fn violations(
@@ -28,10 +28,9 @@ impl Reports {
 
     pub(crate) fn disagreement(cluster: &impl Cluster<Async<Planned>>) -> Option<String> {
         let run = cluster.up().find_map(|it| it.1.shared_with::<TestRun>())?;
-        run.borrow()
-            .reports
-            .0
-            .disagreement(|server| cluster.is_sound(server))
+        let servers = cluster.servers().iter().copied();
+        let sound = Vec::from_iter(servers.filter(|server| cluster.is_sound(*server)));
+        run.borrow().reports.0.disagreement(&sound)
     }
 }
 
@@ -62,7 +61,7 @@ impl Node {
 
     fn report(&self, rule: Rule, check: &str, key: &dyn Display, value: &dyn Display) {
         let (run, (server, life)) = (TestRun::current(), self.life);
-        let claim = Claim {
+        let statement = Statement {
             rule,
             check,
             key: key.to_string(),
@@ -70,7 +69,7 @@ impl Node {
             server,
             life,
         };
-        let Reports(claims, violations) = &mut run.borrow_mut().reports;
-        violations.extend(claims.add(claim).err());
+        let Reports(statements, violations) = &mut run.borrow_mut().reports;
+        violations.extend(statements.add(statement).err());
     }
 }

@@ -1,6 +1,6 @@
 //! Checks on what servers say of themselves, across servers and lives. Most bugs act without any client seeing it, and show here.
 
-use netsplit::{InvariantViolation, NodeId, SortedMap};
+use netsplit::{InvariantViolation, NodeId, SortedMap, SortedSet};
 
 /// All servers, in all lives, report one value for a key.
 pub const ONE_VALUE: &str = "one_value";
@@ -8,7 +8,7 @@ pub const ONE_VALUE: &str = "one_value";
 pub const NEVER_LESS: &str = "never_less";
 /// In the end, the last reports of all servers are equal.
 pub const AGREE: &str = "agree";
-/// The invariants that claims can violate.
+/// The invariants that statements can violate.
 pub const NAMES: &[&str] = &[ONE_VALUE, NEVER_LESS, AGREE];
 
 /// What must hold of the values that are reported for one key.
@@ -25,7 +25,7 @@ pub enum Rule {
 }
 
 /// One report of a server.
-pub struct Claim<'a> {
+pub struct Statement<'a> {
     /// The rule of its check.
     pub rule: Rule,
     /// The name of its check.
@@ -45,11 +45,13 @@ type Subject = (String, String);
 
 /// The reports of one run.
 #[derive(Default)]
-pub struct Claims {
+pub struct Statements {
     /// The value that was reported first, and by whom.
     first: SortedMap<Subject, (String, NodeId)>,
     /// The last value of each server, with its life and its rule.
     last: SortedMap<Subject, SortedMap<NodeId, (String, u32, Rule)>>,
+    /// The servers that have lost their disks, and so need not report again what they once had.
+    forgotten: SortedSet<NodeId>,
 }
 
 fn name((check, key): &Subject) -> String {
@@ -59,21 +61,21 @@ fn name((check, key): &Subject) -> String {
     }
 }
 
-impl Claims {
+impl Statements {
     /// Takes a report.
     ///
     /// # Errors
     /// If it contradicts an earlier one.
     pub fn add(
         &mut self,
-        Claim {
+        Statement {
             rule,
             check,
             key,
             value,
             server,
             life,
-        }: Claim<'_>,
+        }: Statement<'_>,
     ) -> Result<(), InvariantViolation> {
         let subject = (check.to_owned(), key);
         let violation = |invariant, before: String| {
@@ -120,35 +122,49 @@ impl Claims {
 
     /// Forgets what a server has said of itself, since a fault has taken what was on its disk.
     pub fn forget(&mut self, server: NodeId) {
+        self.forgotten.insert(server);
         self.last
             .values_mut()
             .for_each(|it| drop(it.remove(&server)));
     }
 
-    /// How the last reports of the servers that `count` differ, if they do. It begins with [`AGREE`].
-    pub fn disagreement(&self, counts: impl Fn(NodeId) -> bool) -> Option<String> {
+    /// How the last reports of these servers differ, if they do. One that has reported nothing differs from those of its class that have.
+    /// The text begins with [`AGREE`].
+    pub fn disagreement(&self, servers: &[NodeId]) -> Option<String> {
         self.last.iter().find_map(|(subject, last)| {
-            let values = Vec::from_iter(
-                last.iter()
-                    .filter(|(server, it)| it.2 == Rule::Agree && counts(**server)),
-            );
-            let each = || {
-                Vec::from_iter(
-                    values
-                        .iter()
-                        .map(|(server, it)| format!("{} at {server}", it.0)),
-                )
-                .join(", ")
+            let reported = |server: &NodeId| {
+                let (value, _, rule) = last.get(server)?;
+                (*rule == Rule::Agree).then_some(value.as_str())
             };
+            let is_due = |server: &NodeId| {
+                let mut class = servers
+                    .iter()
+                    .filter(|other| other.letter() == server.letter());
+                !self.forgotten.contains(server) && class.any(|other| reported(other).is_some())
+            };
+            let compared = servers
+                .iter()
+                .filter(|server| reported(server).is_some() || is_due(server));
+            let values = Vec::from_iter(compared.map(|server| (server, reported(server))));
             values
                 .iter()
-                .any(|it| it.1.0 != values[0].1.0)
-                .then(|| format!("{AGREE}: {} ends as {}", name(subject), each()))
+                .any(|(_, value)| *value != values[0].1)
+                .then(|| {
+                    let each = values.iter().map(|(server, value)| match value {
+                        Some(value) => format!("{value} at {server}"),
+                        None => format!("nothing at {server}, which has never reported it"),
+                    });
+                    format!(
+                        "{AGREE}: {} ends as {}",
+                        name(subject),
+                        Vec::from_iter(each).join(", ")
+                    )
+                })
         })
     }
 }
 
-/// Gives a failed recovery the name [`AGREE`] if a [disagreement](Claims::disagreement) is all that it has waited for.
+/// Gives a failed recovery the name [`AGREE`] if a [disagreement](Statements::disagreement) is all that it has waited for.
 pub fn name_disagreement(violation: &mut netsplit::Violation) {
     if let Some((_, evidence)) = violation.evidence.split_once(&format!(": {AGREE}: ")) {
         (violation.broken, violation.evidence) = (AGREE, evidence.to_owned());
@@ -161,8 +177,8 @@ mod tests {
 
     /// The invariant that these reports violate. Each has a server, a life and a value.
     fn violated(rule: Rule, reports: &[(u32, u32, i32)]) -> Option<&'static str> {
-        let mut claims = Claims::default();
-        let claim = |&(server, life, value): &(u32, u32, i32)| Claim {
+        let mut statements = Statements::default();
+        let statement = |&(server, life, value): &(u32, u32, i32)| Statement {
             rule,
             check: "c",
             key: "k".into(),
@@ -170,10 +186,12 @@ mod tests {
             server: NodeId::server(server),
             life,
         };
-        let found = reports.iter().find_map(|it| claims.add(claim(it)).err());
-        found
-            .map(|it| it.invariant)
-            .or(claims.disagreement(|_| true).map(|_| AGREE))
+        let found = reports
+            .iter()
+            .find_map(|it| statements.add(statement(it)).err());
+        found.map(|it| it.invariant).or(statements
+            .disagreement(&[1, 2].map(NodeId::server))
+            .map(|_| AGREE))
     }
 
     #[test]
@@ -191,6 +209,7 @@ mod tests {
             (Rule::NeverLess, &[(1, 0, 10), (1, 1, 9)], Some(NEVER_LESS)),
             (Rule::Agree, &[(1, 0, 7), (2, 0, 8), (1, 1, 8)], None),
             (Rule::Agree, &[(1, 0, 8), (2, 0, 8), (1, 0, 7)], Some(AGREE)),
+            (Rule::Agree, &[(1, 0, 7)], Some(AGREE)),
         ] {
             assert_eq!(violated(rule, reports), expected, "{rule:?} {reports:?}");
         }

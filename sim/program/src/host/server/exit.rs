@@ -1,0 +1,117 @@
+//! What the end of a server's program means: a failure, a restart, or a job that is done.
+
+use netsplit::{Outbox, Span};
+use netsplit_supervisor::Ending;
+
+use super::{Phase, Server};
+use crate::container::service::{Condition, Restart};
+use crate::host::links::Owner;
+use crate::system::mode::{EXITS, KEEPS_RUNNING, System, Timer};
+use crate::system::shared::{Run, world_time};
+use crate::text::{joined, printable};
+
+/// A container that has run for so long starts again at once.
+const STEADY_AFTER: Span = Span::secs(10);
+
+/// The time from the last of so many exits in a row to the next start. It doubles as under Docker, but only to 6.4s, which a recovery outlasts.
+pub(super) fn backoff(exits: u32) -> Span {
+    Span::millis(50 << exits.min(7))
+}
+
+impl Server {
+    pub(super) fn on_end(&mut self, run: &mut Run, ending: &Ending, out: &mut Outbox<System>) {
+        let hosted = self.hosted.take();
+        let log = hosted
+            .map(|it| it.end(run, &mut self.links, out))
+            .unwrap_or_default();
+        let me = self.me;
+        self.role = None;
+        if let Some(missing) = self.symptoms.missing_behind(None, ending) {
+            return run.give_up(format!("{missing}, so {me} {ending}{log}"));
+        }
+        let is_crash = !self.is_ended_by_operator(ending) && !self.is_crash_excused(run);
+        if let Some(crash) = self.symptoms.crash(ending).filter(|_| is_crash) {
+            return self.fail_for_crash(run, format!("{me} {crash}{log}"));
+        }
+        if self.is_asked_to_stop {
+            return self.links.stop("was asked to stop", out);
+        }
+        if let (Phase::Starting(index), true) = (self.phase, self.is_installing()) {
+            if *ending != Ending::Exit(0) {
+                let words = joined(&self.installation.commands[index].words, " ");
+                return run.fail(
+                    KEEPS_RUNNING,
+                    format!("`{}` on {me} {ending}{log}", printable(words, 200)),
+                );
+            }
+            self.phase = Phase::Starting(index + 1);
+            return out.arm(Timer::Wake(Owner::Main), Span::nanos(1));
+        }
+        self.on_exit(run, (ending, &log), out);
+    }
+
+    /// Decides what follows an orderly exit of the server itself.
+    fn on_exit(&mut self, run: &mut Run, (ending, log): (&Ending, &str), out: &mut Outbox<System>) {
+        let (me, is_clean) = (self.me, *ending == Ending::Exit(0));
+        out.note(EXITS);
+        run.complaints.insert(me, format!("{me} {ending}{log}"));
+        run.composer
+            .iter_mut()
+            .for_each(|composer| composer.on_down(me));
+        let is_starting = self.is_starting();
+        let restart = self
+            .system
+            .services
+            .get(&me)
+            .map_or(Restart::Never, |service| service.restart);
+        let is_job = self.installation.container.is_some()
+            && (!self.has_listened || !run.is_open() || self.is_awaited_job());
+        let may_exit = self.system.class(me).may_exit || run.is_control();
+        match run.storages.get_mut(&me) {
+            _ if *ending == Ending::EndlessLoop => {
+                run.fail(KEEPS_RUNNING, format!("{me} {ending}{log}"));
+            }
+            _ if self.has_disk_error => self.links.stop("exited after an error of its disk", out),
+            _ if self.is_ended_by_operator(ending) => self.links.stop("ended after a signal", out),
+            _ if restart == Restart::Always || restart == Restart::OnFailure && !is_clean => {
+                let (count, last) = run.exits.entry(me).or_default();
+                let is_in_a_row = world_time().since(*last) < backoff(*count) + STEADY_AFTER;
+                (*count, *last) = (if is_in_a_row { *count + 1 } else { 1 }, world_time());
+                self.links.stop("exited", out);
+            }
+            _ if is_clean && is_job => {
+                self.phase = Phase::Left;
+                run.completed.insert(me);
+                run.on_ready(me);
+            }
+            _ if is_clean && !is_starting => {
+                self.phase = Phase::Left;
+                run.quitters.extend((!run.has_commanded).then_some(me));
+            }
+            Some(storage) if storage.is_damaged => {
+                storage.damaged_exits += 1;
+                self.links.stop("exited with a damaged disk", out);
+            }
+            _ if may_exit => self.links.stop("exited", out),
+            _ if is_clean && !run.ready.contains(&me) => {
+                let hint = "before it was ready. A server must stay in the foreground";
+                run.fail(KEEPS_RUNNING, format!("{me} {ending} {hint}{log}"));
+            }
+            _ => run.fail(KEEPS_RUNNING, format!("{me} {ending}{log}")),
+        }
+    }
+
+    /// Whether another service waits for it to complete.
+    fn is_awaited_job(&self) -> bool {
+        let services = &self.system.services;
+        let mut awaited = services.values().flat_map(|service| &service.depends_on);
+        let is_own = |name| {
+            services
+                .get(&self.me)
+                .is_some_and(|service| service.name == name)
+        };
+        awaited.any(|(name, condition)| {
+            matches!(condition, Condition::Completed) && is_own(name.as_str())
+        })
+    }
+}
