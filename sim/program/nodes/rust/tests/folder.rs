@@ -9,15 +9,20 @@ use crate::AS_COMMAND_LINE;
 use crate::scenario::{NODE, Scenario};
 
 const SERVER: &str = env!("CARGO_BIN_EXE_rust-server");
+pub(crate) const REPLICATED: &str = env!("CARGO_BIN_EXE_replicated-server");
 
-/// A working directory, in which `./node` and `./server` are the programs of this package, and further variables of its commands.
+/// A working directory, in which `./node`, `./server` and `./replicated` are the programs of this package, and further variables of its commands.
 pub(crate) struct Folder(pub(crate) TempDir, pub(crate) Vec<(&'static str, String)>);
 
 impl Folder {
     pub(crate) fn new() -> Self {
         let folder = tempfile::tempdir().expect("a temporary folder");
         #[cfg(unix)]
-        for (program, name) in [(NODE, "node"), (SERVER, "server")] {
+        for (program, name) in [
+            (NODE, "node"),
+            (SERVER, "server"),
+            (REPLICATED, "replicated"),
+        ] {
             std::os::unix::fs::symlink(program, folder.path().join(name)).expect("a link");
         }
         Self(folder, Vec::new())

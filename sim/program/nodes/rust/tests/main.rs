@@ -7,6 +7,7 @@ mod faults;
 mod folder;
 mod harness;
 mod images;
+mod matrix;
 mod misbehaviour;
 mod operators;
 mod scenario;
@@ -62,6 +63,7 @@ fn main() -> ExitCode {
         extends::all,
         harness::all,
         images::all,
+        matrix::all,
         stopped::all,
         supervision::all,
         sweeps::all,
