@@ -100,13 +100,13 @@ fault = [{ at = "1s", for = "10ms", power_loss = "n1" }]
 workload.clients = 4
 workload.rate = "40/s"
 options.survives = ["partition", "pause", "crash", "power_loss"]
-options.recovery = "3s"
+options.recovery = "2s"
 options.convergence = "1s"
 options.lease = "100ms"
 options.nodes.store.command = """./replicated \
   {% if number == 1 %} primary {{ address }}:80 {% else %} follower {{ address }}:80 n1:80 {% endif %} {{ switch }}"""
 options.client.http = 80
-options.client.timeout = "200ms"
+options.client.timeout = "500ms"
 "#;
 
 /// A loss is a long fork only if it falls between the two writes of one group, which random operations seldom arrange. So the first
