@@ -50,7 +50,11 @@ jobs:
       - uses: dtolnay/rust-toolchain@stable
       - uses: Swatinem/rust-cache@v2
       - run: cargo build --release
-      - run: target/release/netsplit run scenarios --junit netsplit.xml --summary "$GITHUB_STEP_SUMMARY" --artifacts failures --report-dir reports/results
+      # The real servers are not on this machine: `checks` and `systems` install and run them. `program` has no scenario.
+      - run: |
+          mapfile -t folders < <(find scenarios scenarios/incidents -mindepth 1 -maxdepth 1 -type d \
+            ! -name incidents ! -name system ! -name systems ! -name program | LC_ALL=C sort)
+          target/release/netsplit run "${folders[@]}" --junit netsplit.xml --summary "$GITHUB_STEP_SUMMARY" --artifacts failures --report-dir reports/results
       - uses: actions/upload-artifact@v7
         if: always()
         with:
