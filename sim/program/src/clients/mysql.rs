@@ -3,7 +3,7 @@
 use bytes::BytesMut;
 use mysql_common::auth::plugins::caching_sha2_password::scramble_sha256;
 use mysql_common::auth::plugins::mysql_native_password::scramble_native;
-use mysql_common::constants::{CapabilityFlags as Flags, Command, MAX_PAYLOAD_LEN};
+use mysql_common::constants::{CapabilityFlags as Flags, Command, MAX_PAYLOAD_LEN, StatusFlags};
 use mysql_common::io::ParseBuf;
 use mysql_common::packets::{
     AuthPlugin, AuthSwitchRequest, CommonOkPacket, ErrPacket, HandshakePacket, HandshakeResponse,
@@ -83,6 +83,7 @@ fn refusal(packet: &[u8]) -> Result<Refusal, String> {
         text: format!("{code} {text}"),
         is_definite: code == DEADLOCK,
         lacks_table: LACKS_TABLE.contains(&code),
+        is_in_transaction: None,
     })
 }
 
@@ -138,6 +139,14 @@ fn cells(packet: &[u8]) -> Result<Vec<Option<String>>, String> {
         cells.push((first != NULL).then(|| String::from_utf8_lossy(cell).into_owned()));
     }
     Ok(cells)
+}
+
+fn result(rows: Option<Vec<Vec<Option<String>>>>, count: u64, status: StatusFlags) -> Rows {
+    Rows {
+        rows,
+        count,
+        is_in_transaction: status.contains(StatusFlags::SERVER_STATUS_IN_TRANS),
+    }
 }
 
 impl Dialect for Wire {
@@ -204,13 +213,22 @@ impl Dialect for Wire {
                 (Some(OK), _) if place == 0 => {
                     let done: OkPacketDeserializer<'_, CommonOkPacket> =
                         ParseBuf(&packet).parse(FLAGS).map_err(wrong)?;
-                    let count = done.into_inner().affected_rows();
-                    return Ok(Some(Ok(Rows { rows, count })));
+                    let done = done.into_inner();
+                    return Ok(Some(Ok(result(
+                        rows,
+                        done.affected_rows(),
+                        done.status_flags(),
+                    ))));
                 }
                 (Some(END), None) => rows = Some(Vec::new()),
                 (Some(END), Some(all)) if packet.len() < 9 => {
-                    let count = all.len() as u64;
-                    return Ok(Some(Ok(Rows { rows, count })));
+                    // The status follows the number of warnings.
+                    let status = packet.get(3).copied().unwrap_or(0);
+                    let (count, status) = (
+                        all.len() as u64,
+                        StatusFlags::from_bits_truncate(status.into()),
+                    );
+                    return Ok(Some(Ok(result(rows, count, status))));
                 }
                 (_, Some(all)) => all.push(cells(&packet)?),
                 (_, None) => {}
@@ -233,7 +251,7 @@ mod tests {
 
     #[test]
     fn response_is_complete_with_the_end_of_its_rows() {
-        let end = b"\xfe\0\0\x02\0";
+        let end = b"\xfe\0\0\x03\0";
         let whole = sent(&[
             b"\x02",
             b"\x03def",
@@ -248,7 +266,11 @@ mod tests {
         let rows = Some(vec![vec![text(""), None], vec![text("7"), text("12")]]);
         assert_eq!(
             Wire::response(&whole),
-            Ok(Some(Ok(Rows { rows, count: 2 })))
+            Ok(Some(Ok(Rows {
+                rows,
+                count: 2,
+                is_in_transaction: true
+            })))
         );
     }
 

@@ -59,6 +59,7 @@ fn refusal(error: &ErrorResponseBody) -> Refusal {
         // The classes are "transaction rollback" and "integrity constraint violation". 40003 is "statement completion unknown".
         is_definite: code.starts_with("40") && code != "40003" || code.starts_with("23"),
         lacks_table: code == "42P01",
+        is_in_transaction: None,
         text: format!("{code} {}", field(b'M')),
     }
 }
@@ -119,10 +120,18 @@ impl Dialect for Wire {
     }
 
     fn response(bytes: &[u8]) -> Result<Option<Response>, String> {
-        let mut response = Ok(Rows::default());
+        let mut response: Response = Ok(Rows::default());
         for message in messages(bytes)? {
             match (message, &mut response) {
-                (Message::ReadyForQuery(_), _) => return Ok(Some(response)),
+                (Message::ReadyForQuery(ready), _) => {
+                    // The transaction is open, or has failed and waits for its `ROLLBACK`.
+                    let is_open = matches!(ready.status(), b'T' | b'E');
+                    match &mut response {
+                        Ok(result) => result.is_in_transaction = is_open,
+                        Err(refusal) => refusal.is_in_transaction = Some(is_open),
+                    }
+                    return Ok(Some(response));
+                }
                 (Message::ErrorResponse(error), _) => response = Err(refusal(&error)),
                 (Message::RowDescription(_), Ok(result)) => result.rows = Some(Vec::new()),
                 (Message::DataRow(row), Ok(result)) => {
@@ -172,7 +181,11 @@ mod tests {
         let rows = Some(vec![vec![Some("7".to_owned()), None]]);
         assert_eq!(
             Wire::response(&whole),
-            Ok(Some(Ok(Rows { rows, count: 1 })))
+            Ok(Some(Ok(Rows {
+                rows,
+                count: 1,
+                is_in_transaction: true
+            })))
         );
     }
 

@@ -142,21 +142,27 @@ fn variables(replies: &[Reply]) -> Variables {
 fn reading(commands: &[Command], replies: &[Reply], call: &Call) -> Reading {
     let results = results(commands, replies);
     let has_run = replies.iter().all(|it| it.error().is_none()) && !results.iter().any(is_refused);
-    let has_declined = !call.is_read()
-        && !call.is_cas()
+    let has_declined = !call.is_cas()
         && (results.iter()).any(|it| it.0 == Command::Conditional && it.1.truth() == Some(false));
-    // The last command may be a transaction, of which any part can be the one that compares.
-    let last = replies.last().unwrap_or(&Reply::Nil);
+    let is_unconfirmed = !call.is_read() && (has_declined || results.iter().any(falls_short));
+    // The last command may be a transaction, of which any part can be the one that compares. A `WAIT` behind it has no result of its own.
+    let is_own = |command: &Command| !matches!(command, Command::Wait(..));
+    let last = commands.iter().zip(replies).rfind(|it| is_own(it.0));
+    let last = last
+        .map(|it| it.1)
+        .or(replies.last())
+        .unwrap_or(&Reply::Nil);
+    let result = results.iter().rfind(|it| is_own(&it.0)).or(results.last());
     Reading {
         text: printable(joined(replies, ", "), 200),
-        is_ok: has_run && !has_declined,
-        is_accepted: has_run && has_declined,
+        is_ok: has_run && !is_unconfirmed,
+        is_accepted: has_run && is_unconfirmed,
         has_failed: has_failed(&results),
-        is_harmless: commands.iter().all(|it| *it == Command::Harmless),
+        is_harmless: commands.iter().all(|it| it.is_harmless()),
         has_swapped: last.truth(),
         value: match steps(&call.op.value) {
             Some(_) => last.value(),
-            None => results.last().map_or(().into(), |it| it.1.value()),
+            None => result.map_or(().into(), |it| it.1.value()),
         },
         variables: variables(replies),
     }
@@ -227,6 +233,8 @@ enum Command {
     Exec,
     /// It changes no data.
     Harmless,
+    /// `WAIT` or `WAITAOF`: so many local syncs and so many replicas are to confirm the writes before it.
+    Wait(i64, i64),
     /// It answers nil or 0 if it has not written.
     Conditional,
     Other,
@@ -241,15 +249,31 @@ impl Command {
                 .skip(3)
                 .any(|it| it.eq_ignore_ascii_case("GET"))
         };
+        let number = |place: usize| words.get(place).and_then(|it| it.parse().ok()).unwrap_or(0);
         match () {
             () if is("MULTI") => Command::Multi,
             () if is("EXEC") => Command::Exec,
-            () if is("WATCH UNWATCH SELECT AUTH PING GET MGET HGET HMGET WAIT WAITAOF") => {
-                Command::Harmless
-            }
+            () if is("WAIT") => Command::Wait(0, number(1)),
+            () if is("WAITAOF") => Command::Wait(number(1), number(2)),
+            () if is("WATCH UNWATCH SELECT AUTH PING GET MGET HGET HMGET") => Command::Harmless,
             () if is("SETNX MSETNX HSETNX") || is("SET") && !returns_old() => Command::Conditional,
             () => Command::Other,
         }
+    }
+
+    fn is_harmless(self) -> bool {
+        matches!(self, Command::Harmless | Command::Wait(..))
+    }
+}
+
+/// Whether fewer have confirmed the writes than a command has waited for.
+fn falls_short((command, reply): &(Command, &Reply)) -> bool {
+    match (*command, reply) {
+        (Command::Wait(_, wanted), Reply::Number(replicas)) => *replicas < wanted,
+        (Command::Wait(syncs, wanted), Reply::List(counts)) => {
+            matches!(counts[..], [Reply::Number(local), Reply::Number(replicas)] if local < syncs || replicas < wanted)
+        }
+        _ => false,
     }
 }
 
@@ -284,7 +308,7 @@ fn has_failed(results: &[(Command, &Reply)]) -> bool {
     results.iter().any(is_refused)
         && results
             .iter()
-            .all(|it| is_refused(it) || it.0 == Command::Harmless)
+            .all(|it| is_refused(it) || it.0.is_harmless())
 }
 
 impl fmt::Display for Reply {
@@ -417,6 +441,16 @@ mod tests {
                 Done(Int(7)),
             ),
             ("get", "MULTI\nGET k\nEXEC", "+OK +QUEUED *-1", Failed),
+            ("put", "SET k 1\nWAIT 2 10", "+OK :1", Accepted),
+            ("put", "SET k 1\nWAIT 2 10", "+OK :2", Done(Nil)),
+            ("put", "SET k 1\nWAIT 0 0", "+OK :0", Done(Nil)),
+            ("put", "SET k 1\nWAIT 1 10", "-READONLY :0", Failed),
+            ("put", "SET k 1\nwaitaof 1 0 10", "+OK *2 :0 :0", Accepted),
+            ("put", "SET k 1\nWAITAOF 1 1 10", "+OK *2 :1 :0", Accepted),
+            ("put", "SET k 1\nWAITAOF 1 0 10", "+OK *2 :1 :0", Done(Nil)),
+            ("get", "GET k\nWAIT 1 10", ":7 :0", Done(Int(7))),
+            ("cas", "EVAL x 0\nWAIT 1 10", ":0 :1", Mismatch(None)),
+            ("cas", "EVAL x 0\nWAIT 1 10", ":1 :0", Accepted),
             ("cas", "EVAL x 0", "*1 :0", Mismatch(None)),
             ("cas", "EVAL x 0", "*1 :1", Done(Nil)),
             ("cas", "EVAL x 0", "*2 :0 :7", Accepted),

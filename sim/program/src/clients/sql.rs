@@ -1,7 +1,9 @@
 //! What the clients of SQL databases share. An operation is one transaction, whose statements are sent one by one.
 //!
-//! So it has certainly failed, whatever the error, until its `COMMIT` is sent. A file beside each dialect has the statements of all
+//! So it has certainly failed, whatever the error, until its `COMMIT` is sent, if [`Transaction`] shows that the server has one. A file beside each dialect has the statements of all
 //! workloads. A client that misses a table makes it.
+
+mod transaction;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::marker::PhantomData;
@@ -13,6 +15,7 @@ use netsplit_testbed::scenario::ScenarioError;
 use netsplit_workloads::calls::steps;
 use serde_json::Map;
 
+use self::transaction::Transaction;
 use super::requests::{Reading, Requests};
 use super::table::{Key, Kind, Table};
 use super::{Answer, Call, Client, Input, Io, Protocol, Tcp};
@@ -96,6 +99,8 @@ pub(super) struct Rows {
     pub(super) rows: Option<Vec<Vec<Option<String>>>>,
     /// The number of rows that it has found or changed.
     pub(super) count: u64,
+    /// Whether the server says that a transaction is open after it.
+    pub(super) is_in_transaction: bool,
 }
 
 /// An error of a statement.
@@ -105,6 +110,8 @@ pub(super) struct Refusal {
     /// Whether it says that the transaction is rolled back, even as the response to `COMMIT`.
     pub(super) is_definite: bool,
     pub(super) lacks_table: bool,
+    /// Whether a transaction is open after it, if the protocol says that.
+    pub(super) is_in_transaction: Option<bool>,
 }
 
 /// What the response that a client waits for is to.
@@ -127,6 +134,9 @@ pub(super) struct Sql<D> {
     phase: Phase,
     /// The statements that are not sent yet.
     statements: VecDeque<String>,
+    /// How many of them only begin the transaction.
+    preamble: usize,
+    transaction: Transaction,
     /// The number of statements in the present request, and its responses behind those that begin the transaction.
     length: usize,
     results: Vec<Rows>,
@@ -194,6 +204,8 @@ impl<D: Dialect> Protocol for Sql<D> {
                 .into(),
             phase: Phase::Login,
             statements: VecDeque::new(),
+            preamble: 0,
+            transaction: Transaction::default(),
             length: 0,
             results: Vec::new(),
             dialect: PhantomData,
@@ -205,6 +217,8 @@ impl<D: Dialect> Client for Sql<D> {
     fn invoke(&mut self, op: &Op, io: &mut Io<'_>) {
         let isolation = (self.isolation.as_deref()).or(steps(&op.value).map(|_| "serializable"));
         self.statements = D::begin(isolation).into();
+        self.preamble = self.statements.len();
+        self.transaction.begin();
         self.requests.begin();
         if !self.add_request(io) {
             return;
@@ -218,8 +232,9 @@ impl<D: Dialect> Client for Sql<D> {
     }
 
     fn on_input(&mut self, input: Input, io: &mut Io<'_>) {
+        let has_no_effect = !matches!(self.phase, Phase::Commit) && self.has_no_effect(io);
         let received = self.tcp.receive(input, io);
-        if !matches!(self.phase, Phase::Commit) {
+        if has_no_effect {
             io.rule_out_effect();
         }
         let Some(received) = received.filter(|_| io.op().is_some()) else {
@@ -247,6 +262,22 @@ impl<D: Dialect> Client for Sql<D> {
 }
 
 impl<D: Dialect> Sql<D> {
+    /// Whether the statements that have been sent leave nothing behind, unless a `COMMIT` succeeds.
+    fn has_no_effect(&self, io: &Io<'_>) -> bool {
+        self.transaction.holds_all() || io.call().is_some_and(Call::is_read)
+    }
+
+    /// Ends an operation whose transaction is rolled back.
+    fn end_rolled_back(&self, why: &str, io: &mut Io<'_>) {
+        match self.has_no_effect(io) {
+            true => io.end(Answer::Failed, why),
+            false => io.end(
+                Answer::Unknown,
+                format_args!("{why}, and a statement may have run outside of a transaction"),
+            ),
+        }
+    }
+
     /// Adds the statements of the present request. Returns false if the operation has ended.
     fn add_request(&mut self, io: &mut Io<'_>) -> bool {
         let filling = self.requests.filling(self.tcp.peer(io).0, io);
@@ -271,6 +302,10 @@ impl<D: Dialect> Sql<D> {
     fn go_on(&mut self, io: &mut Io<'_>) {
         self.phase = Phase::Statements;
         if let Some(statement) = self.statements.pop_front() {
+            match self.preamble.checked_sub(1) {
+                Some(left) => self.preamble = left,
+                None => self.transaction.send(&statement),
+            }
             return self.send(&statement, io);
         }
         if self.requests.is_last(io) {
@@ -281,7 +316,9 @@ impl<D: Dialect> Sql<D> {
         if self.end_request(io) && self.add_request(io) {
             return self.go_on(io);
         }
-        io.rule_out_effect();
+        if self.has_no_effect(io) {
+            io.rule_out_effect();
+        }
         self.tcp.close(io);
     }
 
@@ -292,25 +329,23 @@ impl<D: Dialect> Sql<D> {
         match (&self.phase, response) {
             (Phase::Rollback(why), _) => match self.statements.pop_front() {
                 Some(statement) => self.send(&statement, io),
-                None => io.end(Answer::Failed, why),
+                None => self.end_rolled_back(why, io),
             },
             (Phase::Commit, Ok(_)) => drop(self.end_request(io)),
             (Phase::Commit, Err(refusal)) => {
                 self.tcp.close(io);
-                io.end(
-                    if refusal.is_definite {
-                        Answer::Failed
-                    } else {
-                        Answer::Unknown
-                    },
-                    said(&refusal),
-                );
+                match refusal.is_definite {
+                    true => self.end_rolled_back(&said(&refusal), io),
+                    false => io.end(Answer::Unknown, said(&refusal)),
+                }
             }
             (_, Ok(rows)) => {
+                self.transaction.succeed(rows.is_in_transaction);
                 self.results.push(rows);
                 self.go_on(io);
             }
             (_, Err(refusal)) => {
+                self.transaction.fail(&refusal);
                 self.statements = split(&self.schema)
                     .filter(|_| refusal.lacks_table)
                     .collect();
@@ -430,7 +465,14 @@ mod tests {
             let row = |row: Vec<&str>| row.into_iter().map(|it| Some(it.to_owned())).collect();
             let rows = Some(rows.into_iter().map(row).collect());
             assert_eq!(
-                serde_json::json!(Rows { rows, count: 0 }.value()).to_string(),
+                serde_json::json!(
+                    Rows {
+                        rows,
+                        ..Rows::default()
+                    }
+                    .value()
+                )
+                .to_string(),
                 expected
             );
         }
