@@ -28,10 +28,12 @@ use std::sync::Arc;
 
 use crate::kv::Key;
 use crate::process::{Outcome, Protocol};
-use crate::{NegativeControl, NodeId, OpId, Time};
+use crate::{NegativeControl, NodeId, OpArgs, OpId, Time};
 
 type Check<P> = dyn Fn(&ClientHistory<'_, P>) -> Judgement + Send + Sync;
 type ReadAt<P> = dyn Fn(Key, NodeId) -> Option<<P as Protocol>::Request> + Send + Sync;
+type ClosingReads<P> =
+    dyn Fn(&Closing<'_, P>) -> Vec<(NodeId, <P as Protocol>::Request)> + Send + Sync;
 
 /// A guarantee with its checker.
 #[derive(Clone)]
@@ -43,6 +45,7 @@ pub struct CustomGuarantee<P: Protocol> {
     is_essential: bool,
     controls: &'static [NegativeControl],
     read_at: Option<Arc<ReadAt<P>>>,
+    closing_reads: Option<Arc<ClosingReads<P>>>,
 }
 
 impl<P: Protocol> CustomGuarantee<P> {
@@ -64,6 +67,7 @@ impl<P: Protocol> CustomGuarantee<P> {
             is_essential: false,
             controls: &[],
             read_at: None,
+            closing_reads: None,
         }
     }
 
@@ -120,6 +124,30 @@ impl<P: Protocol> CustomGuarantee<P> {
         self
     }
 
+    /// Adds reads that depend on the run, such as those of the keys that it has written. They follow all other final reads.
+    ///
+    /// `reads` returns a round of requests, each with its client. It is asked again after each round, until it returns none or the
+    /// recovery timeout has passed. So a replica that lags gets time, and one that does not costs none. Only the last round
+    /// [counts](ClientOperation::is_closing_read).
+    #[must_use]
+    pub fn with_closing_reads(
+        mut self,
+        reads: impl Fn(&Closing<'_, P>) -> Vec<(NodeId, P::Request)> + Send + Sync + 'static,
+    ) -> CustomGuarantee<P> {
+        self.closing_reads = Some(Arc::new(reads));
+        self
+    }
+
+    /// Whether it has [`CustomGuarantee::with_closing_reads`].
+    pub fn has_closing_reads(&self) -> bool {
+        self.closing_reads.is_some()
+    }
+
+    /// The next round of [`CustomGuarantee::with_closing_reads`].
+    pub fn closing_reads(&self, closing: &Closing<'_, P>) -> Vec<(NodeId, P::Request)> {
+        (self.closing_reads.as_ref()).map_or_else(Vec::new, |reads| reads(closing))
+    }
+
     /// Name in scenario files and results.
     pub fn name(&self) -> &'static str {
         self.name
@@ -154,6 +182,43 @@ impl<P: Protocol> CustomGuarantee<P> {
 impl<P: Protocol> fmt::Debug for CustomGuarantee<P> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.name)
+    }
+}
+
+/// A run that has recovered, before a round of [closing reads](CustomGuarantee::with_closing_reads).
+#[non_exhaustive]
+pub struct Closing<'a, P: Protocol> {
+    /// Its history so far, which counts as complete.
+    pub history: &'a ClientHistory<'a, P>,
+    /// All clients.
+    pub clients: &'a [NodeId],
+    /// Makes a request of the mode's first operation that only reads, if it has one.
+    pub read: &'a dyn Fn(OpArgs) -> Option<P::Request>,
+}
+
+impl<'a, P: Protocol> Closing<'a, P> {
+    /// A run with these fields.
+    pub fn new(
+        history: &'a ClientHistory<'a, P>,
+        clients: &'a [NodeId],
+        read: &'a dyn Fn(OpArgs) -> Option<P::Request>,
+    ) -> Self {
+        Closing {
+            history,
+            clients,
+            read,
+        }
+    }
+
+    /// Whether no round has been read yet.
+    pub fn is_first(&self) -> bool {
+        (self.history.operations.last()).is_none_or(|it| !it.is_closing_read)
+    }
+}
+
+impl<P: Protocol> fmt::Debug for Closing<'_, P> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Closing").finish_non_exhaustive()
     }
 }
 
@@ -195,6 +260,8 @@ pub struct ClientOperation<'a, P: Protocol> {
     pub ended: Option<Position>,
     /// Whether it is one of the reads of every key with which the recovery ends.
     pub is_final_read: bool,
+    /// Whether it is in the last round of [closing reads](CustomGuarantee::with_closing_reads) of a complete history.
+    pub is_closing_read: bool,
 }
 
 impl<'a, P: Protocol> ClientOperation<'a, P> {
@@ -208,6 +275,7 @@ impl<'a, P: Protocol> ClientOperation<'a, P> {
             invoked,
             ended: None,
             is_final_read: false,
+            is_closing_read: false,
         }
     }
 
@@ -247,6 +315,9 @@ pub struct Judgement {
     pub judged: u64,
     /// All acknowledged writes that a violation has lost. The report of real servers lists them.
     pub lost: Vec<OpId>,
+    /// What the checker has found and its rule allows, such as elements that were delivered twice. The user gets each as a note. A
+    /// sentence that ends in a colon and a count, as in `elements that came twice: 3`, is added up with those that say the same.
+    pub allowed: Vec<String>,
 }
 
 /// Whether a history keeps a guarantee.
@@ -274,6 +345,7 @@ impl Judgement {
             verdict,
             judged,
             lost: Vec::new(),
+            allowed: Vec::new(),
         }
     }
 
@@ -291,6 +363,7 @@ impl Judgement {
             verdict,
             judged,
             lost: Vec::new(),
+            allowed: Vec::new(),
         }
     }
 
@@ -301,6 +374,7 @@ impl Judgement {
             verdict,
             judged,
             lost: Vec::new(),
+            allowed: Vec::new(),
         }
     }
 }

@@ -30,6 +30,14 @@ pub struct Value {
     pub bytes: u32,
 }
 
+impl Value {
+    /// What a compare-and-swap has found if its store says only that it did not match. Only `linearizable` understands it.
+    pub const OTHER: Value = Value {
+        name: u64::MAX,
+        bytes: u32::MAX,
+    };
+}
+
 /// Version of a key in the store's own order: from 1, growing with every write of the key; 0 if it was never written.
 ///
 /// A read names the revision of the write or the delete that it saw. A store that cannot do so answers `Revision(0)` everywhere, to
@@ -177,6 +185,7 @@ impl fmt::Display for Request {
 impl fmt::Display for Response {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            Response::Found(Some(Value::OTHER), _) => f.write_str("no match"),
             Response::Found(value, revision) => write!(f, "found {} @{revision}", Shown(*value)),
             Response::Written(revision) => write!(f, "written @{revision}"),
         }

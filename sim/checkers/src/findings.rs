@@ -25,6 +25,8 @@ pub struct Findings {
     pub figures: Vec<(&'static str, Figure)>,
     /// Sentences for the reader, such as a hint at an option.
     pub notes: Vec<String>,
+    /// What the checker has found and its rule allows, as in [`Judgement::allowed`]. The user gets these also if the history is valid.
+    pub allowed: Vec<String>,
     /// Whether the history can have more violations than the anomalies count.
     pub(crate) is_abridged: bool,
     /// Time of the earliest violation, if the checker knows it. Otherwise the prefixes of the history are searched for it.
@@ -144,6 +146,31 @@ impl Findings {
         anomaly.into_iter().for_each(|it| it.lost.push(write));
     }
 
+    /// Tells the user how often something has happened that the rule allows, unless it never has.
+    pub fn allow(&mut self, what: &str, count: usize) {
+        (self.allowed).extend((count > 0).then(|| format!("{what}: {count}")));
+    }
+
+    /// Adds what another part of the history, or another run, has [allowed](Self::allowed). Counts of the same thing are added up.
+    pub fn add_allowed(all: &mut Vec<String>, more: &[String]) {
+        fn parts(sentence: &str) -> (&str, Option<u64>) {
+            let counted = sentence.rsplit_once(": ");
+            let counted = counted.and_then(|(what, count)| Some((what, Some(count.parse().ok()?))));
+            counted.unwrap_or((sentence, None))
+        }
+        for sentence in more {
+            let (what, count) = parts(sentence);
+            match all.iter_mut().find(|known| parts(known).0 == what) {
+                Some(known) => {
+                    if let Some((before, count)) = parts(known).1.zip(count) {
+                        *known = format!("{what}: {}", before.saturating_add(count));
+                    }
+                }
+                None => all.push(sentence.clone()),
+            }
+        }
+    }
+
     /// Indices of all lost writes.
     pub fn lost(&self) -> impl Iterator<Item = usize> {
         self.anomalies.iter().flat_map(|it| &it.lost).copied()
@@ -203,6 +230,7 @@ impl From<Judgement> for Findings {
     fn from(judgement: Judgement) -> Findings {
         let mut findings = Findings {
             judged: judgement.judged,
+            allowed: judgement.allowed,
             ..Findings::default()
         };
         match judgement.verdict {
@@ -234,6 +262,16 @@ mod tests {
                 .iter()
                 .map(|rule| rule.iter().map(ToString::to_string).collect()),
         )
+    }
+
+    #[test]
+    fn counts_of_what_is_allowed_are_added_up() {
+        let mut findings = Findings::default();
+        findings.allow("repeats", 2);
+        findings.allow("gaps", 0);
+        let more = ["slow: very", "repeats: 3", "slow: very"].map(str::to_owned);
+        Findings::add_allowed(&mut findings.allowed, &more);
+        assert_eq!(findings.allowed, ["repeats: 5", "slow: very"]);
     }
 
     #[test]

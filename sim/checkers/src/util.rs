@@ -10,7 +10,7 @@ pub(crate) type Map<K, V> = hashbrown::HashMap<K, V, FxBuildHasher>;
 /// The operations that were done, each with its index and its output.
 pub(crate) fn done<I, O>(
     history: &[Operation<I, O>],
-) -> impl Iterator<Item = (usize, &Operation<I, O>, &O)> {
+) -> impl DoubleEndedIterator<Item = (usize, &Operation<I, O>, &O)> {
     (history.iter().enumerate()).filter_map(|(index, it)| Some((index, it, it.output()?)))
 }
 

@@ -19,6 +19,9 @@ use super::vocabulary::Vocabulary;
 pub const EVENT_HELP: &str =
     "an event is written {:process 0, :type :invoke, :f :read, :value nil}, or the same in JSON";
 
+/// The `error` of a `cas` that has failed because its key did not hold the old value. The name is Maelstrom's.
+pub const MISMATCH: &str = "precondition-failed";
+
 /// The types of events.
 const TYPES: [&str; 4] = ["invoke", "ok", "fail", "info"];
 

@@ -32,6 +32,8 @@ pub struct Operation<'a> {
     pub stamps: [Stamp; 2],
     /// Whether it is marked as one of the last reads.
     pub is_final: bool,
+    /// Whether it is a `cas` that has failed because its key did not hold the old value, and not for some other reason.
+    pub is_mismatch: bool,
 }
 
 /// Place and time of an event.
@@ -129,6 +131,7 @@ impl std::fmt::Display for Operation<'_> {
         }
         match &self.end {
             Outcome::Done(value) if is_read => write!(f, " -> {}", short(&value.to_string())),
+            _ if self.is_mismatch => f.write_str(" -> no match"),
             _ => Ok(()),
         }
     }

@@ -51,7 +51,11 @@ pub fn write(calls: &[Call]) -> String {
             (Request::Cas(..), Response::Found(..)) => ("fail", &input),
             _ => ("ok", &input),
         };
-        events.push((call.returned, event(kind, value, at.as_nanos())));
+        let mut ended = event(kind, value, at.as_nanos());
+        if kind == "fail" {
+            ended["error"] = crate::MISMATCH.into();
+        }
+        events.push((call.returned, ended));
     }
     events.sort_by_number(|(place, _)| *place);
     let lines = events.iter().map(|(_, event)| format!("{event}\n"));

@@ -69,7 +69,7 @@ mod vocabulary;
 
 pub use self::datum::Datum;
 pub use self::edn::parse;
-pub use self::events::{EVENT_HELP, is_lines, key_and_value, part};
+pub use self::events::{EVENT_HELP, MISMATCH, is_lines, key_and_value, part};
 pub use self::file::decode;
 pub use self::form::{Form, FormKind, bare, short, shortened, with_canonical_escapes};
 pub use self::history::{Operation, Outcome, RecordedHistory, Stamp, number_of_event};

@@ -7,8 +7,8 @@ use std::ops::Range;
 use netsplit::SortedMap;
 use netsplit_format::source::{ScenarioError, Source, nearest};
 
-use super::events::{EVENT_HELP, Event};
-use super::form::{Form, FormKind};
+use super::events::{EVENT_HELP, Event, MISMATCH, part};
+use super::form::{Form, FormKind, bare};
 use super::history::{Operation, Outcome, Stamp};
 use super::vocabulary::Vocabulary;
 
@@ -316,6 +316,12 @@ fn end<'a>(
         return Err(without_value(source, operation.f, "invocation", invocation));
     }
     operation.is_final |= response.is_final;
+    operation.is_mismatch = operation.f == "cas" && response.kind == "fail" && {
+        let error = part(source, response.at.clone(), "error");
+        // Maelstrom has a text behind the name.
+        let name = (error.as_ref()).and_then(|it| it.elements().first().unwrap_or(it).name());
+        name.is_some_and(|it| bare(it) == MISMATCH)
+    };
     operation.stamps[1] = response.stamp();
     let value = response.value.unwrap_or_else(|| Form::nil(response.at));
     (operation.end, operation.returned) = match response.kind {
@@ -350,6 +356,7 @@ fn invocation<'a>(
         returned: u64::MAX,
         stamps: [event.stamp(), Stamp::NONE],
         is_final: event.is_final,
+        is_mismatch: false,
     })
 }
 

@@ -106,6 +106,10 @@ pub(crate) fn read<'a>(
                 places.push(number(index));
             }
             operations.push(Operation {
+                is_mismatch: effect.f == "cas"
+                    && effect.end == Outcome::Failed
+                    && returned.is_some()
+                    && shows_mismatch(entry.output, is_ok_for_cas),
                 process: entry.process,
                 f: effect.f,
                 at: effect.at,
@@ -225,13 +229,13 @@ fn assumptions(forms: &[Form<'_>], operations: &[Operation<'_>]) -> Vec<String> 
     let has_failed = |f| {
         operations
             .iter()
-            .any(|one| one.f == f && one.end == Outcome::Failed)
+            .any(|one| one.f == f && one.end == Outcome::Failed && !one.is_mismatch)
     };
     if has_failed("get") {
         notes.push("a get with an error or `Ok` false is not checked; write `Found` false for an absent key".to_owned());
     }
     if has_failed("cas") {
-        notes.push("a refused cas is not checked against the value of its key".to_owned());
+        notes.push("a cas that has failed with an error or `Ok` false is not checked against the value of its key".to_owned());
     }
     notes
 }
@@ -384,6 +388,14 @@ fn outcome<'a>(
         _ if is_uncertain || is_refused => Outcome::Unknown,
         _ => Outcome::Done(written.clone()),
     })
+}
+
+/// Whether the output of a refused `cas` says that the comparison has failed, and not the request.
+fn shows_mismatch(output: &Form<'_>, is_ok_for_cas: bool) -> bool {
+    match says(output, &SUCCESS, "false") {
+        true => is_ok_for_cas,
+        false => output.kind == FormKind::Plain("false") || says(output, &["swapped"], "false"),
+    }
 }
 
 /// A field of an input that says nothing of a known operation, so that it may be the key.

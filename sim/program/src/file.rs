@@ -72,9 +72,13 @@ fn with_table(source: &Source, (outer, name): (&str, &str), entries: &[String]) 
     }
 }
 
-/// The file with a `mix` of these operations, if it has none.
-pub(crate) fn with_mix(source: &Source, operations: &[&str]) -> Source {
-    let weights = Vec::from_iter(operations.iter().map(|name| format!("{name} = 1")));
+/// The file with a `mix` of these operations and weights, if it has none.
+pub(crate) fn with_mix(source: &Source, operations: &[(&str, u32)]) -> Source {
+    let weights = Vec::from_iter(
+        operations
+            .iter()
+            .map(|(name, weight)| format!("{name} = {weight}")),
+    );
     match place(source, &["workload", "mix"]) {
         Some(_) => source.clone(),
         None => with_table(source, ("workload", "mix"), &weights),
@@ -236,14 +240,14 @@ mod tests {
             "workload = { clients = 1 }\n[[fault]]\nat = 1",
             "workload.clients = 1\n[[fault]]\nat = 1",
         ] {
-            let changed = with_mix(&Source::new("a.toml", text), &["op"]);
+            let changed = with_mix(&Source::new("a.toml", text), &[("op", 1)]);
             assert!(
                 place(&changed, &["workload", "mix", "op"]).is_some(),
                 "{text}"
             );
             let line = |text: &str| text.lines().position(|it| it == "[[fault]]");
             assert_eq!(line(&changed.text), line(text));
-            assert_eq!(with_mix(&changed, &["op"]).text, changed.text);
+            assert_eq!(with_mix(&changed, &[("op", 1)]).text, changed.text);
         }
     }
 }

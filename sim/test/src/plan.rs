@@ -160,10 +160,13 @@ impl TestMode {
         } = &*self.plan;
         let workload = match clients {
             Some(clients) => {
+                let options = self.service_options();
+                let share =
+                    |name: &str| options.workload().operation(name).map_or(1, |it| it.share);
                 let mix = clients
-                    .operations(&self.service_options())
+                    .operations(&options)
                     .into_iter()
-                    .map(|it| format!("{it} = 1"));
+                    .map(|it| format!("{it} = {}", share(it)));
                 let mix = Vec::from_iter(mix).join(", ");
                 format!(
                     "clients = {}, rate = '50/s', keys = 4, mix = {{ {mix} }}",

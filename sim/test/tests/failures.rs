@@ -119,6 +119,12 @@ mod failing {
 
     #[test]
     #[ignore = "fails"]
+    fn bank_is_in_memory() {
+        crate::workloads::servers(1, "bank").sweep(16);
+    }
+
+    #[test]
+    #[ignore = "fails"]
     fn queue_is_in_memory() {
         crate::workloads::servers(1, "queue").sweep(16);
     }
@@ -299,6 +305,7 @@ fn other_failures_are_explained() {
         ("keys_fork", &["long-fork: expected", "shrunk from"]),
         ("logs_stay_apart", &["kafka at "]),
         ("revisions_differ", &["watch at "]),
+        ("bank_is_in_memory", &["incomplete-final-read: expected"]),
         ("queue_is_in_memory", &["lost: expected"]),
         ("lock_is_given_to_all", &["two-holders"]),
         ("unknown_node", &["n4", "failures.rs"]),

@@ -83,6 +83,22 @@ fn updates_that_all_replicas_lose_are_found() {
 }
 
 #[test]
+fn loss_on_keys_that_the_workload_has_left_behind_is_found() {
+    let outage = "fault = [{ at = '300ms', for = '1s', power_loss = 'all' }]\n\
+        load = [{ at = '0s', for = '300ms', rate = '1000/s' }]";
+    for data in ["lists", "registers"] {
+        let options = format!("data = '{data}', isolation = 'serializable'");
+        assert_holds(&options, outage);
+        assert_violates(
+            &format!("{options}, flaw = 'skips_writes'"),
+            outage,
+            "isolation",
+            "",
+        );
+    }
+}
+
+#[test]
 fn final_reads_find_replica_that_no_client_asks() {
     for data in ["set", "counter"] {
         let options = format!("data = '{data}', flaw = 'deaf_replica'");

@@ -3,15 +3,17 @@
 //! A run is judged by the text of its history. So a workload has one conversion for files and runs, and the stored `history.edn` of a run
 //! has all that its verdict rests on.
 
+use netsplit::custom_guarantee::Closing;
 use netsplit::{
     ClientHistory, ClientOperation, CustomGuarantee, Judgement, NodeId, OpId, OpKind, Outcome,
     Protocol, SortedMap,
 };
 use netsplit_checkers::{Anomaly, Findings};
 use netsplit_format::source::{ScenarioError, Source};
-use netsplit_histories::{Datum, Op, OpEvent, edn_lines};
+use netsplit_histories::{Datum, MISMATCH, Op, OpEvent, edn_lines};
 
 use crate::check::{Check, history_of};
+use crate::workload::Done;
 use crate::{CheckOptions, Workload};
 
 /// A request of a mode, and its response, in the terms of a workload.
@@ -31,6 +33,13 @@ impl<'a> Seen<'a> {
         let parts = Vec::new();
         Seen { op, outcome, parts }
     }
+
+    /// Says that a `cas` has failed because its key did not hold the old value.
+    #[must_use]
+    pub fn mismatched(mut self) -> Seen<'a> {
+        self.parts.push(("error", Datum::Keyword(MISMATCH)));
+        self
+    }
 }
 
 /// Translates a request with its response, if there is one. It returns `None` for a request that is no operation of the workload.
@@ -47,15 +56,20 @@ struct Viewed<'a> {
     completion: Option<OpEvent<'a>>,
 }
 
-/// The operations of a history that belong to the workload.
+/// The operations of a history that belong to the workload. With `is_closed`, only the closing reads are final.
 fn viewed<'a, P: Protocol>(
     workload: &Workload,
     history: &ClientHistory<'a, P>,
     view: View<P>,
+    is_closed: bool,
 ) -> Vec<Viewed<'a>> {
     let one = |operation: &ClientOperation<'a, P>| {
+        let is_final = match is_closed {
+            true => operation.is_closing_read,
+            false => operation.is_final_read,
+        };
         let event = |position, kind, mut seen: Seen<'a>, value: Option<&'a Datum>| {
-            let mark = operation.is_final_read.then(|| ("final?", true.into()));
+            let mark = is_final.then(|| ("final?", true.into()));
             seen.parts.extend(mark);
             OpEvent {
                 position,
@@ -94,7 +108,10 @@ fn text_of(operations: Vec<Viewed<'_>>, error: &dyn Fn(OpId) -> Option<Datum>) -
         it.invocation.process = *process;
         if let Some(completion) = &mut it.completion {
             completion.process = *process;
-            (completion.parts).extend(error(it.id).map(|error| ("error", error)));
+            if let Some(error) = error(it.id) {
+                completion.parts.retain(|it| it.0 != "error");
+                completion.parts.push(("error", error));
+            }
         }
         if it.completion.as_ref().is_none_or(|it| it.kind == "info") {
             *process += clients.unwrap_or(0);
@@ -111,7 +128,7 @@ pub fn history_text<P: Protocol>(
     view: View<P>,
     error: &dyn Fn(OpId) -> Option<Datum>,
 ) -> String {
-    text_of(viewed(workload, history, view), error)
+    text_of(viewed(workload, history, view, false), error)
 }
 
 impl Workload {
@@ -148,7 +165,32 @@ impl Workload {
         view: View<P>,
         options: &CheckOptions,
     ) -> Findings {
-        self.judge_viewed(viewed(self, history, view), history.is_complete, options)
+        let is_closed = options.has_closing_reads && self.closing_reads.is_some();
+        let operations = viewed(self, history, view, is_closed);
+        self.judge_viewed(operations, history.is_complete, options)
+    }
+
+    /// The next round of its closing reads, each with its client.
+    pub(crate) fn next_closing_reads<P: Protocol>(
+        &'static self,
+        closing: &Closing<'_, P>,
+        view: View<P>,
+        options: &CheckOptions,
+    ) -> Vec<(NodeId, Op)> {
+        let is_due =
+            || closing.is_first() || may_only_lag(&self.judge(closing.history, view, options));
+        let Some(reads) = self.closing_reads.filter(|_| is_due()) else {
+            return Vec::new();
+        };
+        let done = closing.history.operations.iter().filter_map(|operation| {
+            let Seen { op, outcome, .. } = view(operation.request, Some(operation.response()?))?;
+            let client = operation.client;
+            match outcome {
+                Outcome::Ok(result) => Some(Done { client, op, result }),
+                _ => None,
+            }
+        });
+        reads(&Vec::from_iter(done), closing.clients)
     }
 
     fn judge_viewed(
@@ -190,10 +232,16 @@ impl Workload {
     }
 }
 
+/// Whether a history has anomalies, and all of them would go if its closing reads caught up.
+pub(crate) fn may_only_lag(findings: &Findings) -> bool {
+    let is_lag = |it: &Anomaly| ["incomplete-final-read", "stalled-watch"].contains(&it.name);
+    findings.is_violated() && findings.anomalies.iter().all(is_lag)
+}
+
 /// The verdict on a run with the findings of [`Workload::judge`].
 pub fn judgement(findings: &Findings, is_complete: bool) -> Judgement {
     let operations = findings.anomalies.iter().flat_map(|it| &it.operations);
-    match &findings.unknown {
+    let mut judgement = match &findings.unknown {
         _ if findings.is_violated() => {
             let ids = operations.map(|it| OpId(*it as u32));
             let mut judgement = Judgement::violated(findings.judged, evidence(findings), ids);
@@ -205,7 +253,9 @@ pub fn judgement(findings: &Findings, is_complete: bool) -> Judgement {
             Judgement::unknown(findings.judged, why)
         }
         _ => Judgement::holds(findings.judged),
-    }
+    };
+    judgement.allowed.clone_from(&findings.allowed);
+    judgement
 }
 
 /// A line for each kind of anomaly, and for each edge of its cycle.

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::hash::{Hash, Hasher};
 
-use netsplit::OpKind;
+use netsplit::{NodeId, OpKind};
 use netsplit_histories::{Datum, Op};
 
 use crate::check::{Check, Checked};
@@ -27,6 +27,9 @@ pub struct Workload {
     pub(crate) final_reads: &'static [&'static str],
     /// The value of these operations, unless it is nil.
     pub(crate) final_value: Option<i64>,
+    /// Chooses the reads with which a run of real servers or of a test ends, in place of those. They are repeated while they lag, and go
+    /// to any server: one that only follows a leader need not answer.
+    pub(crate) closing_reads: Option<ClosingReads>,
     /// Whether its clients hold leases. What a client holds then decides its next operation, and sweeps pause clients.
     pub has_leases: bool,
     /// The workload that real servers and tests get in its place, since its own clients are Maelstrom's.
@@ -35,6 +38,16 @@ pub struct Workload {
     pub flags: &'static [&'static str],
     /// Converts the operations of a history, and calls the checker.
     pub(crate) check: fn(&mut Check<'_, '_>) -> Checked,
+}
+
+/// From the operations that were done and from all clients, the closing reads with their clients.
+type ClosingReads = fn(&[Done<'_>], &[NodeId]) -> Vec<(NodeId, Op)>;
+
+/// An operation of a run that was done.
+pub(crate) struct Done<'a> {
+    pub(crate) client: NodeId,
+    pub(crate) op: &'a Op,
+    pub(crate) result: &'a Datum,
 }
 
 /// Where the operations of a workload have their keys.
@@ -59,6 +72,8 @@ pub struct Operation {
     pub kind: OpKind,
     /// The field of the reply that has its result.
     pub reply: Option<Reply>,
+    /// Its weight in the mix of a scenario that has none.
+    pub share: u32,
     /// Another name that a history may have for it.
     alias: Option<&'static str>,
     /// Draws its value; none for an operation that only recorded histories have.
@@ -103,6 +118,7 @@ impl Workload {
             choose: None,
             final_reads: &[],
             final_value: None,
+            closing_reads: None,
             has_leases: false,
             plain: None,
             flags: &[],
@@ -159,9 +175,9 @@ impl Workload {
         self.flags.contains(&"--consistency-models")
     }
 
-    /// Whether a run ends with reads at every server.
+    /// Whether a run of real servers or of a test waits for the replicas, and then reads at every server.
     pub fn has_final_reads(&self) -> bool {
-        !self.final_reads.is_empty()
+        !self.final_reads.is_empty() && self.closing_reads.is_none()
     }
 
     pub(crate) fn has(&self, f: &str) -> bool {
@@ -177,6 +193,7 @@ impl Operation {
             about: "",
             kind: OpKind::Write,
             reply: None,
+            share: 1,
             alias: None,
             value: None,
             message_type: name,
@@ -220,6 +237,12 @@ impl Operation {
     /// Gives it a kind that does not follow from its argument and its result.
     pub(crate) const fn of_kind(mut self, kind: OpKind) -> Operation {
         self.kind = kind;
+        self
+    }
+
+    /// Makes it more frequent than the others.
+    pub(crate) const fn with_share(mut self, share: u32) -> Operation {
+        self.share = share;
         self
     }
 

@@ -117,6 +117,7 @@ pub struct AnyHistory<'a> {
     /// Number of moments that it has.
     length: u64,
     first_final_read: Option<OpId>,
+    first_closing_read: Option<OpId>,
 }
 
 impl<'a> AnyHistory<'a> {
@@ -167,6 +168,10 @@ impl<'a> AnyHistory<'a> {
         self.first_final_read.is_some_and(|first| op.0 >= first.0)
     }
 
+    pub(crate) fn is_closing_read(self, op: OpId) -> bool {
+        self.first_closing_read.is_some_and(|first| op.0 >= first.0)
+    }
+
     /// The times of all moments, by their order.
     pub(crate) fn moments(self) -> Vec<Time> {
         let mut times = vec![Time::ZERO; self.length as usize];
@@ -208,6 +213,8 @@ pub struct History<P: Protocol> {
     moments: u64,
     /// The first of the final reads; all later operations are such reads too.
     first_final_read: Option<OpId>,
+    /// The same for the last round of closing reads.
+    first_closing_read: Option<OpId>,
 }
 
 impl<P: Protocol> Default for History<P> {
@@ -216,6 +223,7 @@ impl<P: Protocol> Default for History<P> {
             operations: Vec::new(),
             moments: 0,
             first_final_read: None,
+            first_closing_read: None,
         }
     }
 }
@@ -275,12 +283,18 @@ impl<P: Protocol> History<P> {
         self.first_final_read = None;
     }
 
+    /// Records that a round of closing reads begins with the next operation, and returns its id.
+    pub fn begin_closing_reads(&mut self) -> OpId {
+        *(self.first_closing_read).insert(OpId(self.operations.len() as u32))
+    }
+
     /// The history without the types of its protocol.
     pub fn erased(&self) -> AnyHistory<'_> {
         AnyHistory {
             operations: self,
             length: self.moments,
             first_final_read: self.first_final_read,
+            first_closing_read: self.first_closing_read,
         }
     }
 

@@ -1,7 +1,12 @@
 //! Jepsen's bank: transfers move money between accounts, so every read of all accounts shows the same total.
+//!
+//! A read may be stale, as one of a snapshot is. A final read may not: it shows every acknowledged transfer once, which `ledger` checks.
+
+mod ledger;
 
 use std::collections::BTreeSet;
 
+use self::ledger::Ledger;
 use crate::util::{counted, done};
 use crate::{AcknowledgedWrites, Figure, Findings, Names, Operation};
 
@@ -20,6 +25,14 @@ pub enum Input {
     },
     /// Reads all accounts.
     Read,
+    /// Reads all accounts when the replicas have had time to converge.
+    FinalRead,
+}
+
+impl Input {
+    fn is_read(self) -> bool {
+        matches!(self, Input::Read | Input::FinalRead)
+    }
 }
 
 /// The accounts that a read returned, each with its balance or with `None` for nil. That of a transfer is ignored.
@@ -35,23 +48,26 @@ pub struct Options {
     pub accounts: Option<Vec<u64>>,
     /// Whether a balance may be negative.
     pub negative_balances: bool,
+    /// The balances at first; an account that it lacks had 0. By default they are those of a read that ended before every transfer began.
+    pub initial: Option<Output>,
 }
 
-/// Finds `unexpected-key`, `nil-balance`, `wrong-total` and `negative-value`: of each read, the first that applies.
+/// Finds `unexpected-key`, `nil-balance`, `wrong-total`, `negative-value` and `incomplete-final-read`: of each read, the first that applies.
 pub fn check(
     history: &[Operation<Input, Output>],
     options: &Options,
     names: &dyn Names,
 ) -> Findings {
     let mut findings = Findings::default();
-    let reads = || done(history).filter(|it| it.1.input == Input::Read);
+    let reads = || done(history).filter(|it| it.1.input.is_read());
     let first = reads().find(|it| !it.2.is_empty() && it.2.iter().all(|it| it.1.is_some()));
     let accounts = accounts(history, options, first.map(|it| it.2));
     let total = match options.total {
         Some(total) => Some((i128::from(total), None)),
         None => first.map(|(index, _, balances)| (sum(balances), Some(index))),
     };
-    for (index, _, balances) in reads() {
+    let mut ledger = Ledger::new(history, options);
+    for (index, operation, balances) in reads() {
         let read = || names.operation(index);
         let is_unexpected = |key| accounts.as_ref().is_some_and(|it| !it.contains(&key));
         if let Some(&(key, _)) = balances.iter().find(|it| is_unexpected(it.0)) {
@@ -87,7 +103,17 @@ pub fn check(
                     format!("expected at least 0 in account {key}, but {read} read {balance}");
                 (text, vec![index])
             });
+        } else if operation.input == Input::FinalRead {
+            ledger.check(index, names, &mut findings);
         }
+    }
+    if findings.holds()
+        && reads().all(|it| it.1.input == Input::Read)
+        && let Some((last, ..)) = reads().next_back()
+        && ledger.is_wrong(last)
+    {
+        let note = "the last read does not show each acknowledged transfer once, which only a read with `:final? true` must";
+        findings.allowed.push(note.to_owned());
     }
     findings.count("read-count", reads().count());
     if let Some(Ok(total)) = total.map(|it| i64::try_from(it.0)) {
@@ -107,12 +133,12 @@ fn weigh(
     mut findings: Findings,
 ) -> Findings {
     let mut transfers = AcknowledgedWrites::default();
-    for (index, transfer, _) in done(history).filter(|it| it.1.input != Input::Read) {
+    for (index, transfer, _) in done(history).filter(|it| !it.1.input.is_read()) {
         transfers.add(0, index, transfer.invoked);
     }
     let state = |index: usize| BTreeSet::from_iter(history[index].output().into_iter().flatten());
     let (at_first, is_given) = (state(first), options.total.is_some());
-    for (index, read, _) in done(history).filter(|it| it.1.input == Input::Read) {
+    for (index, read, _) in done(history).filter(|it| it.1.input.is_read()) {
         let could_show = is_given && transfers.could_show(0, index, read.returned);
         findings.judged += u64::from(could_show || state(index) != at_first);
     }

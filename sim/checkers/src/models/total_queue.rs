@@ -125,6 +125,12 @@ pub fn check(
     findings.count("lost-count", lost);
     let recovered = sum(|it| it.delivered().saturating_sub(it.acknowledged));
     findings.count("recovered-count", recovered);
+    let repeats = "repeated deliveries of an element, which a queue may make";
+    findings.allow(repeats, surplus - unexpected);
+    if lost <= excused {
+        let what = "elements that never came out, which dequeues of unknown outcome may have taken";
+        findings.allow(what, lost);
+    }
     findings.judged = sum(|it| it.dequeued) as u64;
     findings.or_unknown("no element came out of the queue")
 }

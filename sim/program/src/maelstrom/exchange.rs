@@ -164,7 +164,11 @@ pub(super) fn view<'a>(request: &'a Request, response: Option<&'a Response>) -> 
         .is_final
         .then(|| ("node", Datum::Text(format!("n{}", request.node))));
     let parts = rewinds.into_iter().chain(offsets).chain(node).collect();
-    Some(Seen { op, outcome, parts })
+    let seen = Seen { op, outcome, parts };
+    Some(match response {
+        Some(Response::Refused(PRECONDITION_FAILED)) => seen.mismatched(),
+        _ => seen,
+    })
 }
 
 impl fmt::Display for Request {

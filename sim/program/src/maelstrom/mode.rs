@@ -117,7 +117,7 @@ impl Mode for Maelstrom {
 
     fn final_reads_delay(config: &Config<Self>) -> Option<Span> {
         let workload = config.options.workload;
-        (workload.0.has_final_reads() || workload.has_logs()).then_some(Span::secs(10))
+        (!workload.0.final_reads(None).is_empty() || workload.has_logs()).then_some(Span::secs(10))
     }
 
     /// What a program survives is for its scenario to say.

@@ -57,7 +57,7 @@ fn line_place(source: &Source, line: usize) -> Range<usize> {
 impl ProgramScenario {
     pub(crate) fn read(source: &Source) -> Result<ProgramScenario, ScenarioError> {
         let mut scenario =
-            Scenario::<Maelstrom>::read(&file::with_mix(source, &[super::mode::OPERATION]))?;
+            Scenario::<Maelstrom>::read(&file::with_mix(source, &[(super::mode::OPERATION, 1)]))?;
         for (key, fault) in scenario.fault_keys.iter().zip(&scenario.faults) {
             let (message, help) = match &**key {
                 OPERATION => (

@@ -87,7 +87,7 @@ fn used(setup: &Setup, options: &Options) -> Result<Vec<&'static str>, ScenarioE
         .collect()
 }
 
-/// The file with all operations of its workload in equal parts, if it names a workload and has no `mix`.
+/// The file with all operations of its workload in their usual parts, if it names a workload and has no `mix`.
 fn with_mix(source: &Source) -> Source {
     let document = Document::read(source).unwrap_or_default();
     let Some(name) = document
@@ -99,7 +99,10 @@ fn with_mix(source: &Source) -> Source {
     let operations = find_generated(name)
         .into_iter()
         .flat_map(|it| it.outside_maelstrom().generated_operations());
-    file::with_mix(source, &Vec::from_iter(operations.map(|it| it.name)))
+    file::with_mix(
+        source,
+        &Vec::from_iter(operations.map(|it| (it.name, it.share))),
+    )
 }
 
 fn options_of(source: &Source) -> Result<Options, ScenarioError> {

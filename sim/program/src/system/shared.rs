@@ -176,13 +176,13 @@ pub(super) fn first_starts(system: &Description) -> (BTreeSet<NodeId>, BTreeSet<
 }
 
 fn limits(system: &Description, setup: &Setup) -> Limits {
-        Limits {
-            clients: setup.workload.clients as usize,
-            nodes: system.asked.len(),
-            key_count: setup.workload.keys.min(Limits::default().key_count),
-            lease: system.options.lease,
-            ..Limits::default()
-        }
+    Limits {
+        clients: setup.workload.clients as usize,
+        nodes: system.asked.len(),
+        key_count: setup.workload.keys.min(Limits::default().key_count),
+        lease: system.options.lease,
+        ..Limits::default()
+    }
 }
 
 impl Run {

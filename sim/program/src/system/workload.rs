@@ -76,6 +76,7 @@ pub(super) fn custom_guarantees(config: &Config<System>) -> Vec<CustomGuarantee<
 /// An operation as `netsplit check` reads it.
 pub(super) fn exported(request: &Request, response: Option<&Response>) -> Option<Exported> {
     let (name, key, value) = request.recorded(response)?;
-    let exported = Exported::named(name, key, serde_json::json!(value));
+    let exported = Exported::named(name, key, serde_json::json!(value))
+        .with_refusal(request.refusal(response));
     Some(exported.with_unknown_outcome(response == Some(&Response::Accepted)))
 }

@@ -151,7 +151,7 @@ pub struct GeneratedOp {
     pub(crate) replica: Option<Replica>,
 }
 
-/// A server whose copy of a key a final read is for.
+/// A server whose copy of a key a final read is for. A closing read has its client here, and its number in the round.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Replica {
     pub(crate) server: NodeId,
@@ -311,6 +311,7 @@ impl Workload {
     pub fn observe(&mut self, key: Key, value: Option<Value>) {
         self.known[key.0 as usize] = value;
         self.has_registers = true;
+        self.spared.observe(key, value, self.values);
     }
 
     /// Whether a write replaces what its key holds, as far as the responses so far show. One to a set or a counter does not.

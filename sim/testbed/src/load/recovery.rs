@@ -101,6 +101,28 @@ impl Workload {
         }
     }
 
+    /// Adds a round of closing reads to a recovery that [is done](Self::is_done).
+    pub(crate) fn add_closing_reads(&mut self, reads: &[Replica]) {
+        let mut kinds = self.config.kinds.iter();
+        let operation = kinds.position(|it| *it == OpKind::Read).unwrap_or_default();
+        for &read in reads {
+            let op = GeneratedOp {
+                replica: Some(read),
+                ..self.generate(operation, Key(0))
+            };
+            self.repeat_recovery_op(read.server.number() as usize - 1, op);
+        }
+        if let Some(recovery) = &mut self.recovery {
+            recovery.final_rounds = recovery.final_rounds.max(1);
+        }
+    }
+
+    /// Whether every operation of the recovery has succeeded.
+    pub(crate) fn is_done(&self) -> bool {
+        let is_done = |it: &RecoveryOps| it.open + it.pending_count + it.rounds.len() == 0;
+        self.recovery.as_ref().is_some_and(is_done)
+    }
+
     /// Returns true once every client has succeeded with each operation, and only the final reads of every key are
     /// left.
     pub fn is_in_final_reads(&self) -> bool {

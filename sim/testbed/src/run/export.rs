@@ -27,6 +27,8 @@ pub struct Exported {
     pub value: Value,
     /// Whether the response leaves open if the operation was done.
     is_unknown: bool,
+    /// Whether it is a `cas` that has not written, and if so whether that shows a mismatch.
+    refusal: Option<bool>,
 }
 
 impl Exported {
@@ -45,12 +47,19 @@ impl Exported {
         Exported { is_unknown, ..self }
     }
 
+    /// Says that it is a `cas` that has not written, and whether that shows a mismatch.
+    #[must_use]
+    pub fn with_refusal(self, refusal: Option<bool>) -> Exported {
+        Exported { refusal, ..self }
+    }
+
     fn of(key: Key, value: Value) -> Exported {
         Exported {
             name: None,
             key: Some(key),
             value,
             is_unknown: false,
+            refusal: None,
         }
     }
 }
@@ -96,6 +105,7 @@ impl<M: Mode> Scenario<M> {
             let ended = operation.ended.as_ref().map(|(moment, outcome)| {
                 let kind = match outcome {
                     _ if own(request, response).is_some_and(|it| it.is_unknown) => "info",
+                    _ if own(request, response).is_some_and(|it| it.refusal.is_some()) => "fail",
                     Outcome::Ok(_) => "ok",
                     Outcome::Failed => "fail",
                     Outcome::Unknown => "info",
@@ -182,6 +192,9 @@ impl Lines {
             let mut line = json!({ "process": process, "type": event.kind, "f": name });
             if let Some(key) = object.as_ref().and_then(|it| it.key) {
                 line["key"] = key.0.into();
+            }
+            if event.exported.as_ref().and_then(|it| it.refusal) == Some(true) {
+                line["error"] = netsplit_histories::MISMATCH.into();
             }
             line["value"] = event.exported.map(|it| it.value).unwrap_or_default();
             line["time"] = event.moment.at.as_nanos().into();

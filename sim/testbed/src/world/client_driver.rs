@@ -5,8 +5,11 @@
 //! that is locked out for ever would go unnoticed. Where reads can be stale, the final ones wait until the replicas agree.
 //! Where only they can show a lost write, an [audit](super::audit) precedes the writes.
 
+mod closing;
+
 use netsplit::{OpId, OpKind, SortedMap, Span, Time};
 
+use self::closing::Closing;
 use super::audit::Audit;
 use super::environment::{EnvEvent, Environment, Processes};
 use crate::load::{GeneratedOp, Workload};
@@ -68,6 +71,7 @@ pub(crate) struct ClientDriver {
     pub(crate) audit: Audit,
     /// Duration of the audit, which is no part of the recovery.
     pub(crate) audit_took: Span,
+    closing: Closing,
 }
 
 impl ClientDriver {
@@ -98,6 +102,7 @@ impl ClientDriver {
                 Audit::Over
             },
             audit_took: Span::ZERO,
+            closing: Closing::Due,
         }
     }
 
@@ -240,6 +245,8 @@ impl Environment<'_> {
             return;
         }
         self.invoke_recovery_ops(nodes);
+        // Behind that, since an operation can end at once.
+        self.plan_closing_reads(nodes);
         let is_held = self.holds_final_reads();
         if is_held && self.clients.final_reads_from.is_some() {
             return;

@@ -146,6 +146,10 @@ pub(crate) trait Processes {
     fn can_make_progress(&self, env: &Environment, core: &[NodeId]) -> bool;
     /// The final reads at single servers that the custom guarantees ask for.
     fn replica_reads(&self, env: &Environment) -> Vec<(netsplit::kv::Key, Replica)>;
+    /// Whether a custom guarantee has closing reads.
+    fn has_closing_reads(&self) -> bool;
+    /// Prepares their next round.
+    fn closing_reads(&mut self, env: &Environment) -> Vec<Replica>;
     /// Whether the reads of an [audit](super::audit) violate a guarantee about the final state. They stay the final reads of the
     /// history only if they do, and are the last.
     fn audit_shows_loss(&mut self, is_last: bool) -> bool;

@@ -73,6 +73,12 @@ impl Call {
         self.op.f == "cas"
     }
 
+    /// Whether the refusal of this `cas` shows that its key did not hold the old value. A request need not be able to create a key, and
+    /// it has only the `padding` of the new value to compare.
+    pub(super) fn compares_exactly(&self) -> bool {
+        self.values().0.is_some_and(|old| !old.is_nil()) && self.old_bytes == self.bytes
+    }
+
     /// Whether a success has a value.
     pub fn returns_value(&self) -> bool {
         !self.is_cas() && self.operation().is_some_and(|it| it.kind != OpKind::Write)

@@ -115,6 +115,7 @@ pub fn check_choice(options: &impl Choice) -> Result<(), (&'static str, String)>
 fn rules(options: &impl Choice) -> CheckOptions {
     CheckOptions {
         replicas_agree: true,
+        has_closing_reads: true,
         consistency_models: options.consistency_models(),
         ..CheckOptions::default()
     }
@@ -133,10 +134,20 @@ pub fn kv_view(request: &Request, response: Option<&Response>) -> Option<KvCall>
     Some(KvCall::new(request.call()?.stored()?, response))
 }
 
+/// The same with each `cas` that says only that it did not match.
+fn view_with_mismatches(request: &Request, response: Option<&Response>) -> Option<KvCall> {
+    let call = request.call()?;
+    if response != Some(&Response::Mismatch) || !call.compares_exactly() {
+        return kv_view(request, response);
+    }
+    let response = kv::Response::Found(Some(kv::Value::OTHER), Revision(0));
+    Some(KvCall::new(call.stored()?, Some(response)))
+}
+
 /// The chosen guarantees that have checkers of their own.
 pub fn built_in<P: Calling>(options: &impl Choice) -> Vec<Guarantee<P>> {
     let all = [
-        Guarantee::Linearizable(kv_view),
+        Guarantee::Linearizable(view_with_mismatches),
         Guarantee::Durable(kv_view),
         Guarantee::Genuine(kv_view),
     ];
@@ -169,17 +180,34 @@ pub fn custom<P: Calling>(options: &impl Choice, asked: &[char]) -> Vec<CustomGu
         ),
     };
     let chosen = GUARANTEES.iter().filter(|it| names.contains(&it.0));
-    let named = find_generated(options.workload_name())
+    let own = find_generated(options.workload_name())
         .ok()
-        .map(|it| options.workload().guarantee(it.name, check.clone(), seen));
+        .map(|it| named(it.name, options.workload(), check.clone()));
     let all = chosen
         .filter_map(of_guarantee)
-        .chain(named.map(CustomGuarantee::essential));
+        .chain(own.map(CustomGuarantee::essential));
     let with_reads = |guarantee: CustomGuarantee<P>| match guarantee.is_eventual() {
         true => guarantee.with_final_reads(final_read(options, asked.to_vec())),
         false => guarantee,
     };
     all.map(with_reads).collect()
+}
+
+/// The guarantee of a workload that a scenario names, with its closing reads.
+fn named<P: Calling>(
+    name: &'static str,
+    workload: &'static Workload,
+    rules: CheckOptions,
+) -> CustomGuarantee<P> {
+    let guarantee = workload.guarantee(name, rules.clone(), seen);
+    if workload.closing_reads.is_none() {
+        return guarantee;
+    }
+    guarantee.with_closing_reads(move |closing| {
+        let reads = workload.next_closing_reads(closing, seen, &rules);
+        let request = |op: Op| Request::Call(Call::new(op.f, workload, op), None);
+        Vec::from_iter(reads.into_iter().map(|(client, op)| (client, request(op))))
+    })
 }
 
 /// Makes the final read of a key at a server.

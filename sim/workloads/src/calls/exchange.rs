@@ -111,7 +111,7 @@ impl Request {
     ) -> Option<(&'static str, Option<kv::Key>, &'a Datum)> {
         let Op { f, key, value } = &self.call()?.op;
         let value = match response {
-            Some(Response::Found { value, .. }) => value,
+            Some(Response::Found { value, .. }) if *f != "cas" => value,
             _ => value,
         };
         Some((
@@ -119,6 +119,13 @@ impl Request {
             key.map(|it| kv::Key(it as u32)),
             value,
         ))
+    }
+
+    /// If it is a `cas` that has not written: whether that shows that its key did not hold the old value.
+    pub fn refusal(&self, response: Option<&Response>) -> Option<bool> {
+        let is_refused = matches!(response, Some(Response::Mismatch | Response::Found { .. }));
+        let call = self.call().filter(|it| it.is_cas() && is_refused)?;
+        Some(call.compares_exactly())
     }
 
     /// The value of a key that its response shows.
@@ -255,7 +262,9 @@ pub(super) fn seen<'a>(request: &'a Request, response: Option<&'a Response>) -> 
         Some(Response::Found { .. } | Response::Mismatch) => Outcome::Failed,
         _ => Outcome::Unknown,
     };
-    Some(Seen::new(&call.op, outcome))
+    let is_mismatch = request.refusal(response) == Some(true);
+    let seen = Seen::new(&call.op, outcome);
+    Some(if is_mismatch { seen.mismatched() } else { seen })
 }
 
 impl fmt::Display for Request {

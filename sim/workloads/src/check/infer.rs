@@ -30,7 +30,7 @@ pub(crate) struct Profile<'a> {
     names: SortedMap<&'a str, Range<usize>>,
     /// The names of the steps of transactions.
     steps: SortedSet<&'a str>,
-    /// The numbers that were added, or the key and the value of each step that wrote a register, within the first operations.
+    /// The numbers that were added, what acquires returned, or the key and the value of each step that wrote a register, within the first operations.
     written: SortedSet<String>,
     seen: SortedSet<Feature>,
 }
@@ -59,7 +59,7 @@ enum Feature {
     RepeatedWrite,
     /// An operation is neither one step that writes 1 nor steps that read.
     NoLongFork,
-    /// An `acquire` returned a number, or a `send` or `poll` was invoked with one.
+    /// An `acquire` returned a token, or a `send` or `poll` was invoked with a number.
     Position,
 }
 
@@ -112,8 +112,28 @@ impl<'a> Sink<'a> for Profile<'a> {
                 self.note(Feature::Collection, true)
             }
             ("read", _, Some(FormKind::Plain(_))) => self.note(Feature::Number, true),
-            ("acquire", _, Some(FormKind::Plain(text)))
-            | ("send" | "poll", FormKind::Plain(text), _) => {
+            ("acquire", _, Some(_)) => {
+                let token = output.filter(|it| !it.is_nil());
+                let is_number = |form: &Form<'_>| match form.kind {
+                    FormKind::Plain(text) | FormKind::Text(text) => text.parse::<i64>().is_ok(),
+                    _ => false,
+                };
+                // That of a mutex returns nothing, what it was given, or the name of its owner.
+                let is_new = |token: &Form<'_>| token.to_string() != input.to_string();
+                let is_token = |token: &Form<'_>| match token.kind {
+                    FormKind::Plain(_) => is_number(token),
+                    _ => is_new(token) && (is_number(token) || is_number(input)),
+                };
+                self.note(Feature::Position, token.is_some_and(is_token));
+                if let Some(token) = token.filter(|it| self.count <= ENOUGH && is_new(it)) {
+                    self.written.insert(token.to_string());
+                }
+            }
+            // Only a token has to be handed back.
+            ("release", ..) if operation.stamps[0] != operation.stamps[1] => {
+                self.note(Feature::Position, self.written.contains(&input.to_string()))
+            }
+            ("send" | "poll", FormKind::Plain(text), _) => {
                 self.note(Feature::Position, text.parse::<i64>().is_ok())
             }
             ("read", _, Some(FormKind::Map(_))) => self.note(Feature::Map, true),

@@ -62,6 +62,8 @@ pub struct CheckOptions {
     pub replicas_agree: bool,
     /// Whether the history is the beginning of a longer one. An anomaly that a later operation can refute is then none.
     pub(crate) is_prefix: bool,
+    /// Whether the run ends with the closing reads of its workload, if that has any. No other read is final then.
+    pub(crate) has_closing_reads: bool,
 }
 
 impl Default for CheckOptions {
@@ -84,6 +86,7 @@ impl Default for CheckOptions {
             linearizable_keys: false,
             replicas_agree: false,
             is_prefix: false,
+            has_closing_reads: false,
         }
     }
 }

@@ -103,7 +103,7 @@ fn conclude(
     let unchecked = recorded.unchecked.iter().cloned();
     (findings.unchecked).extend(unchecked.chain(names.words.remark().map(remark)));
     let evidence = render::evidence(recorded, source, table, &findings);
-    let notes = [&recorded.notes[..], &findings.notes].concat();
+    let notes = [&recorded.notes[..], &findings.notes, &findings.allowed].concat();
     (findings, evidence, notes)
 }
 
@@ -184,6 +184,7 @@ fn sum(mut of_keys: Vec<(&str, Findings)>, is_run: bool) -> Findings {
             None => {}
         }
         all.judged += findings.judged;
+        Findings::add_allowed(&mut all.allowed, &findings.allowed);
         add_new(&mut all.unchecked, findings.unchecked);
         add_new(&mut all.ruled_out, findings.ruled_out);
         add_new(&mut all.also_ruled_out, findings.also_ruled_out);

@@ -1,6 +1,7 @@
 //! `bank`: `transfer` of `{:from 0, :to 1, :amount 5}`, and `read` of all balances.
 //!
 //! The accounts of a run begin at 0 and may be overdrawn, so a system needs no setup. An account that a read lacks is at 0.
+//! So an empty bank has the right total, and only the final reads show a loss.
 
 use netsplit::SortedMap;
 use netsplit_checkers::bank::{self, Input, Options, Output};
@@ -17,6 +18,8 @@ const TRANSFER: Operation =
             (from + 1 + turn.below(ACCOUNTS - 1)) % ACCOUNTS,
             1 + turn.below(MAX_AMOUNT),
         );
+        // The first account only pays. So lost transfers do not cancel there, and those that may not have happened do not hide them.
+        let (from, to) = if to == 0 { (to, from) } else { (from, to) };
         let parts = [("from", from), ("to", to), ("amount", amount)];
         Datum::Map(
             parts
@@ -63,10 +66,19 @@ fn all_balances(result: &Datum) -> Option<Datum> {
 
 pub(crate) static BANK: Workload = Workload {
     keys: Keys::InValue,
+    final_reads: &["read"],
+    closing_reads: Some(|_, clients| {
+        let read = |client| {
+            BANK.final_reads(None)
+                .into_iter()
+                .map(move |op| (client, op))
+        };
+        clients.iter().copied().flat_map(read).collect()
+    }),
     flags: &["--negative-balances", "--total-amount"],
     ..Workload::new(
         "bank",
-        "Transfers keep the total of all accounts",
+        "Transfers keep the total of all accounts, and none is lost",
         &[
             TRANSFER,
             Operation::read("read", "read all accounts at once", BALANCES),
@@ -97,7 +109,12 @@ fn convert(call: &Call<'_, '_>, words: &mut Words) -> Conversion<Input, Output> 
         }
         "read" => {
             let balances = call.output.map(|it| balances(call, it, words));
-            Ok((Input::Read, balances.transpose()?))
+            let input = if call.is_final() {
+                Input::FinalRead
+            } else {
+                Input::Read
+            };
+            Ok((input, balances.transpose()?))
         }
         _ => Err(call.unknown()),
     }
@@ -108,6 +125,7 @@ fn check(history: &mut Check<'_, '_>) -> Checked {
     let is_ours = history.options.settings.is_of_netsplit;
     options.total = history.options.total_amount.or(is_ours.then_some(0));
     options.negative_balances = history.options.negative_balances || is_ours;
+    options.initial = is_ours.then(Vec::new);
     let guarantee = match options.negative_balances {
         true => "every read has the same total",
         false => "every read has the same total, and no balance is negative",

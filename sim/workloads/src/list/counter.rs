@@ -20,8 +20,11 @@ const RAISE: Operation = add("raise a counter", |turn| match turn.given {
 });
 
 const CHANGE: Operation = add("raise or lower a counter", |turn| {
-    let most = turn.given.map_or(5, |_| MAX_AMOUNT);
-    (turn.below(2 * most) as i64 - most as i64).into()
+    // At a real server most amounts are positive. Lost adds would otherwise sum to about 0, as those that may not have happened do.
+    let (least, count) = turn
+        .given
+        .map_or((-5, 10), |_| (-(MAX_AMOUNT as i64) / 2, 2 * MAX_AMOUNT));
+    (least + turn.below(count) as i64).into()
 });
 
 /// Jepsen's counter, of which every read is judged.

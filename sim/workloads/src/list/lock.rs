@@ -48,21 +48,37 @@ fn convert(call: &Call<'_, '_>, _: &mut Words) -> Conversion<Input, Output> {
             let lease = (!call.input.is_nil())
                 .then(|| call.integer(call.input))
                 .transpose()?;
-            let token = call
+            let granted = call
                 .output
                 .filter(|it| !it.is_nil())
-                .map(|it| call.integer(it));
+                .map(|it| token(call, it));
             let nanos = lease
                 .unwrap_or(0)
                 .max(0)
                 .cast_unsigned()
                 .saturating_mul(1_000_000);
-            Ok((Input::Acquire(nanos), Some(token.transpose()?)))
+            Ok((Input::Acquire(nanos), Some(granted.transpose()?)))
         }
-        "write" => Ok((Input::Write(call.integer(call.argument())?), None)),
-        "release" => Ok((Input::Release(call.integer(call.argument())?), None)),
+        "write" => Ok((Input::Write(token(call, call.argument())?), None)),
+        "release" => Ok((Input::Release(token(call, call.argument())?), None)),
         _ => Err(call.unknown()),
     }
+}
+
+/// JSON often has a number of 64 bits as its digits.
+fn token(call: &Call<'_, '_>, form: &Form<'_>) -> Result<i64, ScenarioError> {
+    let number = call
+        .integer(form)
+        .ok()
+        .or_else(|| form.name()?.parse().ok());
+    let example = "7 or \"7\"; `--model mutex` is for a lock without tokens and leases";
+    number.ok_or_else(|| {
+        call.refuse(
+            form,
+            "a token that is a whole number, since tokens must rise",
+            example,
+        )
+    })
 }
 
 fn check(history: &mut Check<'_, '_>) -> Checked {

@@ -1,7 +1,8 @@
 //! `register`, `cas-register` and `kv`: linearizable registers, one for each key.
 //!
 //! A read that returned `nil` observed an absent key, as in Porcupine. In Knossos such a read may have observed any value. A `cas` that
-//! failed does not show which value it found, as in Knossos: it may have failed for another reason.
+//! failed does not show which value it found, as in Knossos: it may have failed for another reason. One that names a mismatch as the
+//! reason shows that the key did not hold the old value.
 //!
 //! `convert` makes the checker's operations, with the texts of `notation`, and `evidence` the findings for all keys.
 

@@ -18,14 +18,20 @@ const DEQUEUE: Operation =
 pub(crate) static TOTAL_QUEUE: Workload = Workload {
     other_name: Some("queue"),
     keys: Keys::InValue,
+    choose: Some(|turn| match turn.below(3) {
+        0 => "dequeue",
+        _ => "enqueue",
+    }),
     final_reads: &["dequeue"],
     ..Workload::new(
         "total-queue",
         "What is enqueued is dequeued, in any order",
         &[
+            // A queue that is empty has nothing to lose.
             Operation::write("enqueue", "put a new element into a queue", |turn| {
                 turn.fresh().into()
-            }),
+            })
+            .with_share(2),
             DEQUEUE,
             Operation::recorded("drain").of_elements(),
         ],

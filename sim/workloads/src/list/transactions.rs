@@ -1,9 +1,12 @@
 //! `list-append` and `rw-register`: steps such as `[:append k v]`, `[:w k v]` and `[:r k v]`. As in Elle, `f` is not looked at.
 
+use netsplit::{NodeId, SortedSet};
 use netsplit_checkers::transactions::{self, Options, Step, Transaction, Transactions};
 use netsplit_histories::names_another;
 
 use super::*;
+use crate::Limits;
+use crate::workload::Done;
 
 const OTHER_STEPS: &str = "the steps that were asked for, where a response has others";
 
@@ -25,6 +28,7 @@ pub(super) const fn txn(
 pub(crate) static LIST_APPEND: Workload = Workload {
     other_name: Some("txn-list-append"),
     keys: Keys::InValue,
+    closing_reads: Some(reads_of_all_keys),
     flags: &[
         "--consistency-models",
         "--anomalies",
@@ -46,6 +50,7 @@ pub(crate) static LIST_APPEND: Workload = Workload {
 pub(crate) static RW_REGISTER: Workload = Workload {
     other_name: Some("txn-rw-register"),
     keys: Keys::InValue,
+    closing_reads: Some(reads_of_all_keys),
     flags: &[
         "--consistency-models",
         "--anomalies",
@@ -74,6 +79,30 @@ fn new_steps(turn: &mut Turn<'_>, write: &'static str) -> Datum {
         }
     });
     steps.collect()
+}
+
+/// Reads every key that was written, also those that the workload has left behind.
+fn reads_of_all_keys(done: &[Done<'_>], clients: &[NodeId]) -> Vec<(NodeId, Op)> {
+    let steps = done.iter().flat_map(|it| it.op.value.elements());
+    let keys = SortedSet::from_iter(steps.filter_map(|step| match step.elements() {
+        [_, key, value] if !value.is_nil() => key.int(),
+        _ => None,
+    }));
+    let read = |keys: &[i64]| {
+        let steps = keys
+            .iter()
+            .map(|key| [Datum::Keyword("r"), Datum::Int(*key), Datum::Nil]);
+        Op {
+            f: "txn",
+            key: None,
+            value: steps.collect(),
+        }
+    };
+    let keys = Vec::from_iter(keys);
+    let reads = keys
+        .chunks(Limits::default().max_txn_length as usize)
+        .map(read);
+    clients.iter().copied().cycle().zip(reads).collect()
 }
 
 fn is_list(read: &Datum) -> bool {
@@ -120,6 +149,9 @@ fn check(history: &mut Check<'_, '_>, has_lists: bool) -> Checked {
             true => transactions::list_append(&part.transactions, &options, names),
             false => transactions::rw_register(&part.transactions, &options, names),
         };
+        if is_run {
+            transactions::check_final_reads(&part.transactions, &options, names, &mut findings);
+        }
         // The weak models allow a server to show nothing that it has stored.
         if is_run && !part.reads_from_another {
             findings.judged = 0;
@@ -167,7 +199,7 @@ fn add(
     };
     let steps = call.last_steps(example)?;
     let mut transaction = Transaction::new(call.index, call.outcome(|| ()));
-    transaction.process = call.process;
+    (transaction.process, transaction.is_final) = (call.process, call.is_final());
     // A completion that stands for its own invocation has no span.
     if call.operation.stamps[0] != call.operation.stamps[1] {
         transaction = transaction.between(call.operation.invoked, call.operation.returned);

@@ -40,10 +40,19 @@ fn porcupine_fields_of_a_cas_do_not_discard_reads() {
 #[test]
 fn porcupine_refused_cas_has_no_effect() {
     for output in ["false", r#"{"Ok":true,"Swapped":false}"#] {
-        let read = |value| porcupine(&[(PUT, "{}"), (CAS, output), (GET, value)]);
-        assert_reports(&KV, &read("1"), "value of its key\nholds");
-        assert_violated(&KV, &read("2"));
+        let other = r#""Op":"cas","Old":3,"New":2"#;
+        let read = |cas, value| porcupine(&[(PUT, "{}"), (cas, output), (GET, value)]);
+        assert_holds(&KV, &read(other, "1"));
+        assert_violated(&KV, &read(other, "2"));
+        assert_violated(&KV, &read(CAS, "1"));
     }
+}
+
+#[test]
+fn porcupine_cas_that_is_not_ok_may_have_failed_for_any_reason() {
+    let (done, failed) = (r#"{"Ok":true}"#, r#"{"Ok":false,"Swapped":false}"#);
+    let history = porcupine(&[(PUT, done), (CAS, failed), (GET, "1")]);
+    assert_reports(&KV, &history, "value of its key\nholds");
 }
 
 #[test]

@@ -129,3 +129,60 @@ fn bank_without_a_total_holds_fully_only_if_a_read_precedes_the_transfers() {
     assert_eq!(in_part(&later), Ok(false));
     assert_eq!(in_part(&format!("{moves}; {later}")), Ok(true));
 }
+
+#[test]
+fn refused_cas_is_judged_if_it_names_a_mismatch_and_meets_no_conflict() {
+    let refusal = |error| format!("1 fail cas [1 2], :error {error}");
+    let mismatch = refusal(r#"[:precondition-failed "no"]"#);
+    for (lines, is_valid) in [
+        (format!("1 invoke cas [1 2]\n{mismatch}"), false),
+        (format!("1 invoke cas [1 2]\n{}", refusal(":timeout")), true),
+        (
+            format!(
+                "2 invoke write 3\n2 info write 3\n0 invoke read\n0 ok read 1\n1 invoke cas [1 2]\n{mismatch}"
+            ),
+            true,
+        ),
+        (
+            format!("1 invoke cas [1 2]\n2 invoke cas [1 3]\n{mismatch}\n2 fail cas [1 3]"),
+            true,
+        ),
+    ] {
+        let text = calls("0 write 1; 0 read nil => 1") + &events(&lines);
+        let (found, said) = verdict("cas-register", &text, &[]);
+        assert_eq!(found, Some(is_valid), "{said}");
+    }
+}
+
+#[test]
+fn lock_is_told_from_a_mutex_by_any_form_of_token() {
+    let model = |lines| checked(None, &calls(lines)).map(|it| it.model().name);
+    assert_eq!(
+        model(r#"0 acquire 2000 => "1"; 1 acquire 2000 => "2""#),
+        Ok("lock")
+    );
+    assert_eq!(
+        model(r#"0 acquire nil => "1"; 1 acquire nil => "2""#),
+        Ok("lock")
+    );
+    for opaque in [
+        r#"0 acquire 2000 => "a"; 1 acquire 2000 => "b""#,
+        r#"0 acquire nil => "a"; 0 release "a""#,
+    ] {
+        assert!(model(opaque).is_err_and(|it| it.contains("a token that is a whole number")));
+    }
+    for owned in [
+        r#"0 acquire nil => "a"; 0 release nil => "a""#,
+        r#"0 acquire "a"; 0 release "a""#,
+    ] {
+        assert_eq!(model(owned), Ok("mutex"));
+    }
+}
+
+#[test]
+fn repeated_deliveries_are_a_note() {
+    let lines = "0 enqueue 1; 0 dequeue nil => 1; 0 dequeue nil => 1; 0 dequeue nil => 1";
+    let report = checked(None, &calls(lines)).unwrap();
+    assert!(report.findings().holds() && report.findings().allowed[0].ends_with(": 2"));
+    assert_eq!(report.notes(), report.findings().allowed);
+}

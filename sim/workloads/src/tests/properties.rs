@@ -112,8 +112,14 @@ fn read(source: &Source) -> RecordedHistory<'_> {
 
 fn register(source: &Source, model: Model, recorded: &RecordedHistory<'_>) -> Register {
     let all: Vec<usize> = (0..recorded.operations.len()).collect();
-    let register =
-        crate::list::register::convert::register(source, model, &recorded.operations, &all, None);
+    let register = crate::list::register::convert::register(
+        source,
+        model,
+        &recorded.operations,
+        &all,
+        None,
+        false,
+    );
     register.expect("the model knows it")
 }
 

@@ -52,10 +52,17 @@ impl<I, O> Translation<I, O> {
 pub struct RunNames {
     /// The id of each operation that the checker gets, and whether it is a final read.
     operations: Vec<(OpId, bool)>,
+    /// The first of the closing reads.
+    closed_from: Option<OpId>,
     is_complete: bool,
 }
 
 impl RunNames {
+    /// Whether the operation with this index is in the last round of closing reads.
+    pub(super) fn is_closing_read(&self, index: usize) -> bool {
+        (self.closed_from.zip(self.id(index))).is_some_and(|(first, id)| id.0 >= first.0)
+    }
+
     /// Whether the operation with this index is one of the reads with which the recovery ends.
     pub fn is_final_read(&self, index: usize) -> bool {
         self.operations.get(index).is_some_and(|it| it.1)
@@ -126,9 +133,11 @@ pub fn from_checker<P: Protocol, I, O>(
             operations.push(convert(operation, translation, &mut sessions, &mut sum));
             ids.push((operation.id, operation.is_final_read));
         }
+        let closing = history.operations.iter().find(|it| it.is_closing_read);
         for (_, (operations, ids)) in objects {
             let names = RunNames {
                 operations: ids,
+                closed_from: closing.map(|it| it.id),
                 is_complete: history.is_complete,
             };
             sum.add(&check(operations, &names), &names);
@@ -215,6 +224,7 @@ struct Sum {
     /// Why an object had none to judge.
     empty: Option<String>,
     has_decided_object: bool,
+    allowed: Vec<String>,
 }
 
 impl Sum {
@@ -228,6 +238,7 @@ impl Sum {
 
     fn add(&mut self, findings: &Findings, names: &RunNames) {
         self.judged += findings.judged;
+        Findings::add_allowed(&mut self.allowed, &findings.allowed);
         self.lost
             .extend(findings.lost().filter_map(|it| names.id(it)));
         if !findings.anomalies.is_empty() {
@@ -248,7 +259,7 @@ impl Sum {
         let unknown = self
             .unknown
             .or(self.empty.filter(|_| !self.has_decided_object));
-        match (self.violation, unknown) {
+        let mut judgement = match (self.violation, unknown) {
             (Some((text, operations)), _) => {
                 let mut judgement = Judgement::violated(self.judged, text, operations);
                 judgement.lost = self.lost;
@@ -257,6 +268,8 @@ impl Sum {
             // A run that ends early has a reason of its own.
             (None, Some(why)) if is_complete => Judgement::unknown(self.judged, why),
             (None, _) => Judgement::holds(self.judged),
-        }
+        };
+        judgement.allowed = self.allowed;
+        judgement
     }
 }

@@ -4,14 +4,16 @@
 //!
 //! A transaction has one to four steps. Ten keys at most are in use at a time, fewer if the scenario has fewer `keys`, but three at
 //! least. After 32 transactions that may write, the workload goes on to the next ten: `k0` to `k9`, then `k10` to `k19`. So a list
-//! has 128 elements at most. Some reads go back to the ten keys before, whose last writes would otherwise never be seen.
+//! has 128 elements at most. Some reads go back to the ten keys before. A run ends with a read of each ten keys that it has written.
 
 use std::fmt;
+use std::sync::Arc;
 
+use netsplit::custom_guarantee::{Closing, Verdict};
 use netsplit::hash::mix;
 use netsplit::kv::{Key, Value};
 use netsplit::plural::counted;
-use netsplit::{CustomGuarantee, Mode, OpArgs, OpKind, Operation, Protocol};
+use netsplit::{CustomGuarantee, Mode, NodeId, OpArgs, OpKind, Operation, Protocol, SortedSet};
 use netsplit_checkers::{self as checkers, Findings, Outcome, transactions as elle};
 use serde::{Deserialize, Serialize};
 
@@ -21,6 +23,8 @@ use super::{RunNames, Translation, from_checker, joined};
 const MAX_STEPS: u64 = 4;
 const ACTIVE_KEYS: u64 = 10;
 const TRANSACTIONS_PER_GENERATION: u64 = 32;
+/// A read whose value has this name, plus the number of a generation, reads all keys of that. No run has so many values.
+const WHOLE_GENERATION: u64 = 1 << 40;
 
 /// A transaction: its steps, in order.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -78,6 +82,9 @@ const fn read<M: Mode<Request: From<Request>>>() -> Operation<M> {
 /// Derives the steps from the key and the unique value of an operation. With `write`, at least one of them is such a step.
 fn transaction(args: OpArgs, write: Option<fn(Key, Value) -> Step>) -> Request {
     let (name, first) = (args.value.name, u64::from(args.key.0) % ACTIVE_KEYS);
+    if write.is_none() && name >= WHOLE_GENERATION {
+        return whole(name - WHOLE_GENERATION);
+    }
     let draw = |purpose: u64, below: u64| mix(mix(mix(name) ^ first) ^ purpose) % below;
     let length = 1 + draw(0, MAX_STEPS);
     let certain_write = draw(1, length);
@@ -103,6 +110,12 @@ fn transaction(args: OpArgs, write: Option<fn(Key, Value) -> Step>) -> Request {
         }
     };
     Request((0..length).map(step).collect())
+}
+
+/// A read of all keys of a generation.
+fn whole(generation: u64) -> Request {
+    let key = |within| Key((generation.wrapping_mul(ACTIVE_KEYS) + within) as u32);
+    Request((0..ACTIVE_KEYS).map(key).map(Step::Read).collect())
 }
 
 /// The guarantee `isolation` for a mode with these requests and responses, and the [`list_operations`].
@@ -162,14 +175,54 @@ fn guarantee<P: Protocol>(
     + Sync
     + 'static,
 ) -> CustomGuarantee<P> {
-    let view = move |request: &_, response: Option<&_>| {
-        let (request, response) = view(request, response)?;
+    let view = Arc::new(view);
+    let own_view = view.clone();
+    let translation = move |request: &_, response: Option<&_>| {
+        let (request, response) = own_view(request, response)?;
         Some(translate(data, request, response))
     };
     let about = "transactions show no anomaly that their isolation level forbids";
-    from_checker("isolation", about, view, move |history, names| {
+    let guarantee = from_checker("isolation", about, translation, move |history, names| {
         check(data, level, &history, names)
+    });
+    let checker = guarantee.clone();
+    guarantee.with_closing_reads(move |closing| {
+        // The anomalies of cycles come first, and no later read takes those back.
+        let may_only_lag = || match checker.check(closing.history).verdict {
+            Verdict::Violated { evidence, .. } => evidence.starts_with("incomplete-final-read"),
+            _ => false,
+        };
+        match closing.is_first() || may_only_lag() {
+            true => reads_of_all_keys(closing, &|request| Some(view(request, None)?.0)),
+            false => Vec::new(),
+        }
     })
+}
+
+/// A read of each generation that was written. A mode whose read is not the ready one gets none.
+fn reads_of_all_keys<P: Protocol>(
+    closing: &Closing<'_, P>,
+    view: &dyn Fn(&P::Request) -> Option<Request>,
+) -> Vec<(NodeId, P::Request)> {
+    let answered = closing
+        .history
+        .operations
+        .iter()
+        .filter(|it| it.response().is_some());
+    let steps = answered
+        .filter_map(|it| view(it.request))
+        .flat_map(|it| it.0);
+    let generations = SortedSet::from_iter(steps.filter_map(|step| match step {
+        Step::Append(key, _) | Step::Write(key, _) => Some(u64::from(key.0) / ACTIVE_KEYS),
+        Step::Read(_) => None,
+    }));
+    let reads = generations.into_iter().filter_map(|generation| {
+        let (key, name, known) = (Key(0), WHOLE_GENERATION + generation, None);
+        let value = Value { name, bytes: 0 };
+        let request = (closing.read)(OpArgs { key, value, known })?;
+        (view(&request)? == whole(generation)).then_some(request)
+    });
+    closing.clients.iter().copied().cycle().zip(reads).collect()
 }
 
 fn translate(
@@ -223,16 +276,20 @@ fn check(
                 }
             })
         });
-        let transaction = elle::Transaction::new(index, outcome).by(operation.process);
+        let mut transaction = elle::Transaction::new(index, outcome).by(operation.process);
+        transaction.is_final = names.is_closing_read(index);
         all.push(
             transaction.between(operation.invoked, operation.returned),
             steps,
         );
     }
-    match data {
-        Data::Lists => elle::list_append(&all, &level.options(), names),
-        Data::Registers => elle::rw_register(&all, &level.options(), names),
-    }
+    let options = level.options();
+    let mut findings = match data {
+        Data::Lists => elle::list_append(&all, &options, names),
+        Data::Registers => elle::rw_register(&all, &options, names),
+    };
+    elle::check_final_reads(&all, &options, names, &mut findings);
+    findings
 }
 
 impl fmt::Display for Step {

@@ -18,7 +18,7 @@ pub(super) fn is_linearizable(calls: &[Call]) -> bool {
         matches!(
             call.response,
             Some(Response::Written(revision) | Response::Found(Some(_), revision)) if revision.0 == 0
-        )
+        ) && super::mismatches::expected(call).is_none()
     });
     let nothing = Register {
         value: None,
@@ -54,6 +54,9 @@ fn after(register: &Register, call: &Call, tells_revisions: bool) -> Option<Regi
         (Request::Get(_), Some(Response::Found(value, revision)))
         | (Request::Delete(_), Some(Response::Found(value @ None, revision))) => {
             seen(register, value, ops(revision.0))
+        }
+        (Request::Cas(_, expected, _), Some(Response::Found(Some(Value::OTHER), _))) => {
+            (register.value != expected).then(|| register.clone())
         }
         (Request::Cas(_, expected, _), Some(Response::Found(value, revision))) => {
             if value == expected {

@@ -5,6 +5,7 @@ use hashbrown::hash_map::Entry;
 use netsplit::kv::{Request, Response, Value};
 use rustc_hash::FxBuildHasher;
 
+use super::mismatches;
 use crate::Call;
 
 /// The calls of a history: stored, or converted when they are needed, since a million of them take 136 MB.
@@ -48,6 +49,8 @@ pub(super) enum Kind {
     Write,
     /// Sets the value if the register holds the expected one.
     Swap,
+    /// Observes that the register does not hold its value. Only [`KeyHistory::add_mismatches`] makes it.
+    Mismatch,
 }
 
 /// One operation: 64 bytes, so that a pass over them is a pass over cache lines.
@@ -170,6 +173,8 @@ pub(super) struct KeyHistory {
     has_revisions: bool,
     /// Whether an operation is a compare-and-swap.
     swaps: bool,
+    /// Whether a mismatch has been left out.
+    has_mismatches: bool,
     /// Whether it is not certain which write some read observed.
     ambiguous: bool,
     by_revision: HashMap<u64, u32, FxBuildHasher>,
@@ -190,6 +195,7 @@ impl KeyHistory {
         self.loose.clear();
         self.unmade.clear();
         self.swaps = false;
+        self.has_mismatches = false;
         self.ambiguous = false;
         self.versions.push(Version::NOTHING);
         self.has_revisions = self.read_calls(calls, indices)?;
@@ -203,6 +209,27 @@ impl KeyHistory {
         self.check_causality(calls)
     }
 
+    /// Adds the mismatches that are judged, which [`build`](Self::build) has left out. Returns whether there are any.
+    pub(super) fn add_mismatches(&mut self, calls: Calls<'_>, indices: &[u32]) -> bool {
+        if !self.has_mismatches {
+            return false;
+        }
+        let before = self.ops.len();
+        for index in mismatches::judged(calls, indices) {
+            let call = calls.get(index);
+            self.ops.extend(mismatches::expected(&call).map(|value| Op {
+                kind: Kind::Mismatch,
+                call: index,
+                version: NONE,
+                value,
+                revision: 0,
+                invoked: call.invoked,
+                returned: call.returned,
+            }));
+        }
+        self.ops.len() > before
+    }
+
     /// Reads the calls, and returns whether responses name revisions.
     fn read_calls(&mut self, calls: Calls<'_>, indices: &[u32]) -> Result<bool, KeyEvidence> {
         self.ops.reserve(indices.len());
@@ -211,6 +238,10 @@ impl KeyHistory {
         for &index in indices {
             let call = &calls.get(index);
             if call.response.is_none() && call.request.is_read() {
+                continue;
+            }
+            if mismatches::expected(call).is_some() {
+                self.has_mismatches = true;
                 continue;
             }
             let Some((kind, value, revision)) = interpret(call) else {

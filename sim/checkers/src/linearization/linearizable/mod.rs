@@ -42,11 +42,19 @@
 //!
 //! Revision 0 belongs to the key that was never written. A key on which some response gives revision 0 to a value or to
 //! a write comes from a store without revisions: there only values are compared.
+//!
+//! # A compare-and-swap that says only that it did not match
+//!
+//! Such a *mismatch* observes no version, only that the key held another value at some moment. Any write can explain it, so the search
+//! can leave out fewer of them. It therefore runs a second time, with the mismatches, on a key that has passed without. If that runs out
+//! of states, they stay unchecked. A store may refuse a swap because it conflicts with another attempt to write, so a mismatch that
+//! overlaps one is not judged.
 
 mod events;
 mod gibbons_korach;
 mod history;
 mod memo;
+mod mismatches;
 mod wgl;
 
 #[cfg(test)]
@@ -62,9 +70,13 @@ use rustc_hash::FxBuildHasher;
 use crate::{Call, Findings};
 pub use history::Calls;
 use history::{KeyEvidence, KeyHistory};
+pub use mismatches::are_alone;
 
 /// The number of violations that the evidence shows in full.
 const MAX_SHOWN: usize = 3;
+
+/// The states of the search with the mismatches of a key, for each of its operations.
+const STATES_WITH_MISMATCHES: u64 = 200;
 
 /// Checks whether the calls are linearizable, all keys taken together.
 ///
@@ -84,7 +96,7 @@ pub fn check_calls(calls: Calls<'_>, budget: u64) -> Findings {
     let mut budget = budget;
     let mut history = KeyHistory::default();
     let mut violations = Vec::new();
-    let mut undecided = Vec::new();
+    let (mut undecided, mut has_unchecked) = (Vec::new(), false);
     let partition = Partition::by_key(calls);
     let share = budget / partition.groups().count().max(1) as u64;
     for (key, indices) in partition.groups() {
@@ -98,18 +110,28 @@ pub fn check_calls(calls: Calls<'_>, budget: u64) -> Findings {
             settled => Some(settled),
         };
         match result {
+            Some(Ok(())) if history.add_mismatches(calls, indices) => {
+                let mut states = budget.min(STATES_WITH_MISMATCHES * (100 + indices.len() as u64));
+                match wgl::check(&history, calls, &mut states) {
+                    Some(result) => violations.extend(result.err()),
+                    None => has_unchecked = true,
+                }
+            }
             Some(Ok(())) => {}
             Some(Err(violation)) => violations.push(violation),
             None => undecided.push(key),
         }
     }
-    match undecided.first() {
+    let mut findings = match undecided.first() {
         Some(first) if violations.is_empty() => Findings::undecided(format!(
             "the search budget ran out on {first}; undecided keys: {}",
             undecided.len()
         )),
         _ => combine(violations),
-    }
+    };
+    let part = "some refusals of a cas, for which the search ran out of states";
+    (findings.unchecked).extend(has_unchecked.then(|| part.to_owned()));
+    findings
 }
 
 /// Combines the violations of several keys.

@@ -22,14 +22,17 @@
 //!   is a put or a delete, and the order remains one without the write. So it is tried only if a read of its value, or
 //!   a swap that expects it, could come next.
 //!
+//! A mismatch may come at once too, if the register holds another value. But it can observe any write. So where there is one, no write
+//! is lifted with another, and one of unknown outcome is also tried if a mismatch waits for the present value to go.
+//!
 //! Of the remaining writes, the one with the smallest revision is tried first. Most stores count revisions upwards, and
 //! then the search finds a valid order without backtracking. Where they do not, it only takes longer.
 
-use hashbrown::HashMap;
-use netsplit::kv::{Request, Value};
-use rustc_hash::FxBuildHasher;
+mod preparation;
+
 use smallvec::SmallVec;
 
+use self::preparation::{Numbers, find_twins, steps, thin_out};
 use super::Calls;
 use super::events::{END, Events};
 use super::history::{KeyEvidence, KeyHistory, KeyResult, Kind, NONE};
@@ -214,7 +217,7 @@ impl Search {
     /// Lifts every read that observes the present state and may come now, and finds the candidates for the next step.
     fn enter(&mut self, lifted: u32, before: State) -> Frame {
         let start = self.candidates.len();
-        let mut hidden: Option<u64> = None;
+        let (mut hidden, mut is_refuted) = (None::<u64>, false);
         self.open = 0;
         let mut event = self.events.first();
         while event != END && Events::is_invocation(event) {
@@ -225,6 +228,8 @@ impl Search {
                 Kind::Read if self.sees_present(&step) => self.lift(index),
                 Kind::Read if self.may_have_made(&step) => self.candidates.push(index),
                 Kind::Read => {}
+                Kind::Mismatch if step.value != self.state.value => self.lift(index),
+                Kind::Mismatch => is_refuted = true,
                 Kind::Write if step.hidden => {
                     hidden = Some(hidden.map_or(step.rank, |rank| rank.min(step.rank)));
                 }
@@ -242,7 +247,9 @@ impl Search {
         } else if hidden.is_some() {
             self.candidates.push(HIDDEN);
         }
-        self.pass_over_unseen(start);
+        if !is_refuted {
+            self.pass_over_unseen(start);
+        }
         let rank = |&index: &u32| match self.steps.get(index as usize) {
             Some(step) => step.rank,
             None => hidden.unwrap_or(u64::MAX),
@@ -272,7 +279,7 @@ impl Search {
             match step.kind {
                 Kind::Read => Some(step.value as usize),
                 Kind::Swap => Some(step.expected as usize),
-                Kind::Write => None,
+                Kind::Write | Kind::Mismatch => None,
             }
         };
         let viewers = &mut self.viewers;
@@ -332,6 +339,7 @@ impl Search {
         let step = self.steps[candidate as usize];
         match step.kind {
             Kind::Read => self.state.version = step.version,
+            Kind::Mismatch => unreachable!("a mismatch is lifted at once, or is no candidate"),
             Kind::Write | Kind::Swap => {
                 if step.kind == Kind::Write {
                     self.lift_hidden();
@@ -448,114 +456,5 @@ impl Search {
                 open.join("; ")
             )
         })
-    }
-}
-
-/// Prepares the operations. An observed write must come before the first return of its reads, and is required even if
-/// its own outcome is unknown.
-fn steps(history: &KeyHistory, calls: Calls<'_>, numbers: &mut Numbers) -> Vec<Step> {
-    let step = |(op, index): (&super::history::Op, u32)| {
-        let version = history.versions.get(op.version as usize);
-        let returned = match version {
-            Some(version) if op.kind != Kind::Read => version.first_returned,
-            _ => op.returned,
-        };
-        let expected = match calls.get(op.call).request {
-            Request::Cas(_, expected, _) if op.kind == Kind::Swap => expected,
-            _ => None,
-        };
-        Step {
-            kind: op.kind,
-            required: returned != u64::MAX,
-            hidden: false,
-            value: numbers.of(op.value),
-            expected: numbers.of(expected),
-            version: match version {
-                Some(version) if version.reads == 0 => SEALED,
-                _ => op.version,
-            },
-            twin: NONE,
-            op: index,
-            rank: version.map_or(u64::MAX, |version| history.rank(version)),
-            invoked: op.invoked,
-            returned,
-        }
-    };
-    history.ops.iter().zip(0..).map(step).collect()
-}
-
-/// The operations that may observe a value although its version is uncertain.
-#[derive(Clone, Copy, Default)]
-struct Watch {
-    /// Reads that may have observed any write of it.
-    reads: u32,
-    /// Reads of a version of it that a write of unknown outcome created.
-    unmade: u32,
-    /// Swaps that expect it.
-    swaps: u32,
-}
-
-/// Drops writes of unknown outcome that no operation can have observed, and marks the other unobserved writes.
-fn thin_out(steps: &mut Vec<Step>, unmade: &[bool], values: usize) {
-    let mut watches = vec![Watch::default(); values];
-    for step in steps.iter() {
-        match step.kind {
-            Kind::Read if step.version == NONE => watches[step.value as usize].reads += 1,
-            Kind::Read if unmade[step.version as usize] => watches[step.value as usize].unmade += 1,
-            Kind::Swap => watches[step.expected as usize].swaps += 1,
-            _ => {}
-        }
-    }
-    // A dropped swap no longer observes the value that it expected. Swaps often form chains in time, so the loop starts
-    // at the end.
-    loop {
-        let before = steps.len();
-        let mut index = before;
-        while index > 0 {
-            index -= 1;
-            let step = steps[index];
-            let watch = watches[step.value as usize];
-            if !step.required && watch.reads + watch.unmade + watch.swaps == 0 {
-                if step.kind == Kind::Swap {
-                    watches[step.expected as usize].swaps -= 1;
-                }
-                steps.swap_remove(index);
-            }
-        }
-        if steps.len() == before {
-            break;
-        }
-    }
-    for step in steps {
-        let watch = watches[step.value as usize];
-        let is_sealed = step.kind == Kind::Write && step.required && step.version == SEALED;
-        step.hidden = is_sealed && watch.reads + watch.swaps == 0;
-    }
-}
-
-fn find_twins(steps: &mut [Step]) {
-    let mut last: HashMap<(bool, u32, u32), u32, FxBuildHasher> = HashMap::default();
-    for (index, step) in steps.iter_mut().enumerate() {
-        if !step.required {
-            let action = (step.kind == Kind::Swap, step.expected, step.value);
-            step.twin = last.insert(action, index as u32).unwrap_or(NONE);
-        }
-    }
-}
-
-/// Numbers for values, so that a state is two words.
-#[derive(Default)]
-struct Numbers {
-    of: HashMap<Option<Value>, u32, FxBuildHasher>,
-}
-
-impl Numbers {
-    fn of(&mut self, value: Option<Value>) -> u32 {
-        let next = self.of.len() as u32;
-        *self.of.entry(value).or_insert(next)
-    }
-
-    fn len(&self) -> usize {
-        self.of.len()
     }
 }

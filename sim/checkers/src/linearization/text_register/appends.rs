@@ -179,7 +179,7 @@ impl<'v> Parts<'v> {
                         .or_insert((piece, op.invoked));
                     first.1 = op.invoked.min(first.1);
                 }
-                Effect::Read(_) => {}
+                Effect::Read(_) | Effect::Mismatch(_) => {}
             }
         }
         roots.extend(start.map(|start| (values.text(start), 0)));

@@ -53,9 +53,12 @@ impl Register {
         }
     }
 
-    /// Whether the search that takes appends as they are finds an order; none if the budget runs out.
+    /// Whether the search that takes appends as they are finds an order; none if the budget runs out. It judges no mismatch.
     pub fn has_order(&self, ops: &[RegisterOp], start: Option<u32>, budget: u64) -> Option<bool> {
-        order::find(ops, &self.values, start, budget)
+        let ops = ops
+            .iter()
+            .filter(|op| !matches!(op.effect, Effect::Mismatch(_)));
+        order::find(&Vec::from_iter(ops.copied()), &self.values, start, budget)
     }
 
     /// An initial value under which the first violation, at the position `end`, is none, with the result for the whole history from
@@ -90,8 +93,9 @@ impl Register {
         for interpretation in interpretations.iter().flatten() {
             let call = |index| call(ops, start, interpretation, index);
             let calls = Calls::Converted(ops.len() + 1, &call);
-            match linearizable::check_calls(calls, budget).is_valid() {
-                Some(true) => return Findings::default(),
+            let findings = linearizable::check_calls(calls, budget);
+            match findings.is_valid() {
+                Some(true) => return findings,
                 Some(false) => is_violated = true,
                 None if is_unknown => {}
                 None => {
@@ -123,7 +127,7 @@ impl Register {
         let may_write = |other: &RegisterOp| match other.effect {
             Effect::Write(new) | Effect::CompareAndSet(_, new) => new == seen,
             Effect::Append(_) => true,
-            Effect::Read(_) => false,
+            Effect::Read(_) | Effect::Mismatch(_) => false,
         };
         let is_observed = op.returned != u64::MAX && seen != self.start;
         (is_observed && self.written.contains_key(&seen) && !self.ops.iter().any(may_write))
@@ -134,7 +138,7 @@ impl Register {
     pub fn judged(&self) -> u64 {
         let done = || self.ops.iter().filter(|op| op.returned != u64::MAX);
         let mut writes = AcknowledgedWrites::default();
-        for op in done().filter(|op| !matches!(op.effect, Effect::Read(_))) {
+        for op in done().filter(|op| !matches!(op.effect, Effect::Read(_) | Effect::Mismatch(_))) {
             writes.add(0, op.operation as usize, op.invoked);
         }
         let is_judged = |op: &&RegisterOp| match op.effect {
@@ -143,7 +147,7 @@ impl Register {
                 let until = if is_absent { op.returned } else { u64::MAX };
                 seen != self.start || writes.could_show(0, op.operation as usize, until)
             }
-            Effect::Write(_) | Effect::Append(_) => false,
+            Effect::Write(_) | Effect::Append(_) | Effect::Mismatch(_) => false,
         };
         done().filter(is_judged).count() as u64
     }
@@ -159,7 +163,7 @@ impl Register {
                 Effect::Append(piece) => {
                     starts.extend(appends::possible_states_before(piece, ops, &self.values));
                 }
-                Effect::Write(_) => {}
+                Effect::Write(_) | Effect::Mismatch(_) => {}
             }
         }
         starts.sort_unstable();
@@ -203,10 +207,12 @@ fn call(
                 (Effect::CompareAndSet(old, new), _) | (Effect::Append(_), Some((old, new))) => {
                     compare_and_set(old, new)
                 }
+                (Effect::Mismatch(old), _) => compare_and_set(old, old),
                 (Effect::Append(_), None) => Request::Put(KEY, unseen()),
             };
             let response = match op.effect {
                 Effect::Read(seen) => Response::Found(Some(known(seen)), Revision(0)),
+                Effect::Mismatch(_) => Response::Found(Some(Value::OTHER), Revision(0)),
                 _ => written,
             };
             let response = (op.returned != u64::MAX).then_some(response);

@@ -103,7 +103,7 @@ pub(super) fn find(
 fn observed(effect: Effect) -> Option<u32> {
     match effect {
         Effect::Read(seen) | Effect::CompareAndSet(seen, _) => Some(seen),
-        Effect::Write(_) | Effect::Append(_) => None,
+        Effect::Write(_) | Effect::Append(_) | Effect::Mismatch(_) => None,
     }
 }
 
@@ -148,6 +148,7 @@ impl Search<'_> {
             Effect::CompareAndSet(old, new) => {
                 (finds(old).then(|| Some(text(new).to_owned()))?, false)
             }
+            Effect::Mismatch(_) => unreachable!("the search gets no mismatch"),
             Effect::Write(_) if now.is_owed => return None,
             Effect::Write(new) => (Some(text(new).to_owned()), false),
             Effect::Append(piece) => {
@@ -219,7 +220,7 @@ impl Search<'_> {
             let before = to_come.iter().filter(|op| op.returned < observer.invoked);
             let needed = before.map(|op| match op.effect {
                 Effect::Append(piece) => values.text(piece).len(),
-                Effect::Read(_) => 0,
+                Effect::Read(_) | Effect::Mismatch(_) => 0,
                 Effect::Write(_) | Effect::CompareAndSet(..) => usize::MAX,
             });
             if needed.fold(0, usize::saturating_add) <= rest.len() {

@@ -14,6 +14,8 @@ pub enum Effect {
     Write(u32),
     /// Found the first value, and set the second.
     CompareAndSet(u32, u32),
+    /// Did not find this value. A register with appends has no such operation.
+    Mismatch(u32),
     /// Appended this value to the present one.
     Append(u32),
 }
@@ -32,9 +34,9 @@ pub struct RegisterOp {
 }
 
 impl RegisterOp {
-    /// The same operation with an unknown outcome; none for a read, which then has no effect.
+    /// The same operation with an unknown outcome; none for one that changes nothing.
     pub(super) fn open(self) -> Option<RegisterOp> {
-        let is_read = matches!(self.effect, Effect::Read(_));
+        let is_read = matches!(self.effect, Effect::Read(_) | Effect::Mismatch(_));
         (!is_read).then_some(RegisterOp {
             returned: u64::MAX,
             ..self

@@ -310,7 +310,16 @@ impl<'a> Checker<'a> {
         findings.count("stale-count", stale);
         findings.count("never-read-count", self.elements.len() - stable - lost);
         let duplicated = self.elements.iter().filter(|it| it.is_duplicated);
-        findings.count("duplicated-count", duplicated.count());
+        let duplicated = duplicated.count();
+        findings.count("duplicated-count", duplicated);
+        if !self.options.linearizable {
+            let what = "elements that a stale read lacked, which this set allows";
+            findings.allow(what, stale);
+        }
+        if !self.options.strict {
+            let what = "elements that a read had twice, which this set allows";
+            findings.allow(what, duplicated);
+        }
         (findings.figures).extend(quantiles("stable-latencies", stable_latencies));
         (findings.figures).extend(quantiles("lost-latencies", lost_latencies));
         stable > 0

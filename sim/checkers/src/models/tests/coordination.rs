@@ -79,6 +79,12 @@ fn has_two_holders(history: &[Operation<lock::Input, lock::Output>]) -> bool {
         .any(|holder| history.iter().any(|next| overlap(holder, next)))
 }
 
+fn marked() -> watch::Options {
+    watch::Options {
+        marks_final_watches: true,
+    }
+}
+
 fn watch_calls() -> impl Strategy<Value = (watch::Input, watch::Output)> {
     // Most changes have the value that belongs to their revision.
     let change = || {
@@ -93,11 +99,13 @@ fn watch_calls() -> impl Strategy<Value = (watch::Input, watch::Output)> {
     prop_oneof![
         4 => change().prop_map(|it| (watch::Input::Write(it.1), vec![it])),
         1 => run.prop_map(|it| (watch::Input::Watch(Some(it.0)), it.1)),
+        1 => (0..5_i64).prop_map(|after| (watch::Input::FinalWatch(Some(after)), vec![])),
         1 => (0..4_i64, prop::collection::vec(change(), 0..3)).prop_map(|it| (watch::Input::Watch(Some(it.0)), it.1)),
     ]
 }
 
-/// Whether some sequence of changes explains a history: each watch has a part of it, and each change a write.
+/// Whether some sequence of changes explains a history: each watch has a part of it, each change a write and an instant, and a final watch
+/// all that was acknowledged.
 fn has_sequence(history: &[Operation<watch::Input, watch::Output>]) -> bool {
     let events = history
         .iter()
@@ -114,6 +122,14 @@ fn has_sequence(history: &[Operation<watch::Input, watch::Output>]) -> bool {
             let Some(events) = operation.output() else {
                 return true;
             };
+            if let watch::Input::FinalWatch(Some(after @ 1..)) = operation.input {
+                let earlier = history.iter().filter(|it| {
+                    matches!(it.input, watch::Input::Write(_)) && it.returned < operation.invoked
+                });
+                return earlier
+                    .filter_map(Operation::output)
+                    .all(|own| own[0].0 <= after);
+            }
             let from = match operation.input {
                 watch::Input::Watch(Some(after @ 1..)) => after + 1,
                 _ => events.first().map_or(0, |it| it.0),
@@ -127,7 +143,25 @@ fn has_sequence(history: &[Operation<watch::Input, watch::Output>]) -> bool {
         let is_written = |change: &(i64, u64)| {
             sequence.iter().filter(|it| it.1 == change.1).count() <= writes(change.1).count()
         };
+        // Each change is made as early as it can be.
+        let mut now = 0;
+        let is_in_time = |change: &(i64, u64)| {
+            let showing = || {
+                history
+                    .iter()
+                    .filter(|it| it.output().is_some_and(|it| it.contains(change)))
+            };
+            let own = showing().filter(|it| matches!(it.input, watch::Input::Write(_)));
+            let begun = own
+                .chain(writes(change.1).take(1))
+                .map(|it| it.invoked)
+                .max();
+            let is_in_time = showing().all(|it| now <= it.returned);
+            now = now.max(begun.unwrap_or(0));
+            is_in_time
+        };
         sequence.is_sorted_by(|a, b| a.0 < b.0)
+            && sequence.iter().all(is_in_time)
             && sequence.iter().all(is_written)
             && history.iter().all(fits)
     };
@@ -149,7 +183,7 @@ proptest! {
 
     #[test]
     fn watch_equals_a_search_of_all_sequences(history in histories(watch_calls(), 7)) {
-        prop_assert_eq!(!watch::check(&history, &Numbers).is_violated(), has_sequence(&history));
+        prop_assert_eq!(!watch::check(&history, &marked(), &Numbers).is_violated(), has_sequence(&history));
     }
 }
 
@@ -184,7 +218,7 @@ fn watch_without_a_revision_follows_the_last_of_its_process() {
                 Outcome::Ok(vec![(it as i64, it)]),
             )
         });
-        watch::check(&sequence(writes.chain(watches)), &Numbers)
+        watch::check(&sequence(writes.chain(watches)), &marked(), &Numbers)
     };
     assert!(check(2).holds());
     assert_shows(
@@ -194,4 +228,47 @@ fn watch_without_a_revision_follows_the_last_of_its_process() {
         "but it saw revision 1",
     );
     assert_shows(&check(3), "missed-change", &[1, 4], "to see revision 2");
+}
+
+#[test]
+fn watcher_may_lag_unless_the_history_waits_for_it() {
+    use watch::Input::{FinalWatch, Watch, Write};
+    let check = |last: &[(watch::Input, &[i64])]| {
+        let changes =
+            |all: &[i64]| Outcome::Ok(Vec::from_iter(all.iter().map(|it| (*it, *it as u64))));
+        let first = [
+            (Write(1), &[1][..]),
+            (Write(2), &[2]),
+            (Watch(None), &[1, 2]),
+            (Write(3), &[3]),
+        ];
+        let calls = first.iter().chain(last).map(|it| (it.0, changes(it.1)));
+        watch::check(&sequence(calls), &Default::default(), &Numbers)
+    };
+    let (idle, last) = ((Watch(Some(2)), &[][..]), (FinalWatch(Some(2)), &[][..]));
+    for lags in [
+        &[][..],
+        &[idle, idle],
+        &[idle, idle, idle, (Write(4), &[4])],
+    ] {
+        let findings = check(lags);
+        assert!(
+            findings.holds() && findings.allowed.len() == 1,
+            "{findings:?}"
+        );
+    }
+    assert!(check(&[idle, idle, idle, (Watch(Some(2)), &[3])]).holds());
+    assert!(check(&[last, (FinalWatch(Some(2)), &[3])]).holds());
+    assert_shows(
+        &check(&[idle; 3]),
+        "stalled-watch",
+        &[3, 6],
+        "up to revision 3",
+    );
+    assert_shows(
+        &check(&[last]),
+        "stalled-watch",
+        &[3, 4],
+        "the final watch #4",
+    );
 }

@@ -25,6 +25,7 @@ mod components;
 mod cycles;
 mod dirty_writes;
 mod explain;
+mod final_reads;
 mod graph;
 mod list_order;
 mod lists;
@@ -40,6 +41,7 @@ mod versions;
 mod visibility;
 mod writes;
 
+pub use self::final_reads::check_final_reads;
 pub use self::lists::list_append;
 pub use self::models::Options;
 pub use self::registers::rw_register;

@@ -39,6 +39,8 @@ pub struct Transaction {
     pub process: Option<u32>,
     /// Positions of its invocation and response among those of all transactions, if the history has invocations.
     pub span: Option<(u64, u64)>,
+    /// Whether it reads after all writes, when the replicas have had time to converge.
+    pub is_final: bool,
 }
 
 impl Transaction {
@@ -49,6 +51,7 @@ impl Transaction {
             outcome,
             process: None,
             span: None,
+            is_final: false,
         }
     }
 

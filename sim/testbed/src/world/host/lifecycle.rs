@@ -190,14 +190,21 @@ impl Environment<'_> {
     /// Keeps the workload from overwriting what a crash may have lost, if only the final reads can show that.
     fn spare_last_write(&mut self) {
         if !self.writes_hide_losses() {
+            // Real servers are too slow for so many seeds that a read comes first by chance.
+            let running = self.machines[..self.servers].iter().filter(|it| it.up);
+            if self.setup.contract.hosts_programs && running.count() == 1 {
+                self.clients.workload.spared.read_recent_keys_first();
+            }
             return;
         }
+        let is_durable = (self.setup.contract.guarantees.iter()).any(|it| it.0 == "durable");
         let workload = &mut self.clients.workload;
         let (keys, draws) = (
             self.setup.workload.keys,
             Key::new(self.seed, Purpose::SparedKeys),
         );
         match (self.servers, keys) {
+            (2.., 1) if is_durable => workload.spared.await_last_write(),
             (1, _) | (_, 1) => workload.spared.read_last_written_first(),
             _ => workload.spared.on_crash(self.now, keys, draws),
         }

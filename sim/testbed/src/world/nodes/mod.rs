@@ -464,6 +464,15 @@ impl<M: Mode> Processes for Nodes<'_, M> {
         replica_reads::all(&self.scenario.config, keys, &env.sound_servers())
     }
 
+    fn has_closing_reads(&self) -> bool {
+        (M::custom_guarantees(&self.scenario.config).iter()).any(|it| it.has_closing_reads())
+    }
+
+    fn closing_reads(&mut self, env: &Environment) -> Vec<Replica> {
+        let (config, clients) = (&self.scenario.config, &env.ids[env.servers..]);
+        replica_reads::closing(config, clients, &mut self.history, &mut self.follow_ups)
+    }
+
     fn audit_shows_loss(&mut self, is_last: bool) -> bool {
         let shows_loss = netsplit_checkers::final_reads::show_loss(
             &self.scenario.checkers,

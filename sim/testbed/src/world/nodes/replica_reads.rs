@@ -1,8 +1,10 @@
 //! Final reads at single servers, which show that every replica has everything
 //! ([`CustomGuarantee::with_final_reads`](netsplit::CustomGuarantee::with_final_reads)).
 
+use netsplit::custom_guarantee::Closing;
 use netsplit::kv::Key;
-use netsplit::{Config, Mode, NodeId, OpId, SortedMap};
+use netsplit::{Config, Mode, NodeId, OpId, OpKind, SortedMap};
+use netsplit_checkers::history::History;
 
 use crate::load::Replica;
 
@@ -82,4 +84,33 @@ pub(super) fn request<M: Mode>(
     let guarantees = M::custom_guarantees(config);
     let guarantee = guarantees.get(replica.guarantee as usize)?;
     guarantee.final_read(key, replica.server)
+}
+
+/// The next round of closing reads. Their requests wait among the follow-ups.
+#[cold]
+pub(super) fn closing<M: Mode>(
+    config: &Config<M>,
+    clients: &[NodeId],
+    history: &mut History<M>,
+    follow_ups: &mut FollowUps<M::Request>,
+) -> Vec<Replica> {
+    let operation = M::OPERATIONS.iter().find(|it| it.does == OpKind::Read);
+    let read = |args| operation.map(|it| (it.request)(config, args));
+    let so_far = history.erased().of_clients(true);
+    let (closing, guarantees) = (
+        Closing::new(&so_far, clients, &read),
+        M::custom_guarantees(config),
+    );
+    let mut requests = Vec::from_iter(guarantees.iter().flat_map(|it| it.closing_reads(&closing)));
+    requests.retain(|(client, _)| clients.contains(client));
+    if requests.is_empty() {
+        return Vec::new();
+    }
+    let first = history.begin_closing_reads();
+    let queue = |(guarantee, (server, request))| {
+        let read = Replica { server, guarantee };
+        follow_ups.set((Key(0), read), first, Some(request));
+        read
+    };
+    (0..).zip(requests).map(queue).collect()
 }

@@ -1,6 +1,7 @@
 //! Recorded operations as those of a register. Every value in the file gets a number, so `nil` is a value like any other.
 
-use netsplit::SortedMap;
+use netsplit::{SortedMap, SortedSet};
+use netsplit_checkers::linearizable::are_alone;
 use netsplit_checkers::text_register::{Effect, Register, RegisterOp, Values};
 use netsplit_format::source::{ScenarioError, Source};
 use netsplit_histories::{Form, FormKind, Operation, Outcome};
@@ -16,12 +17,14 @@ pub(crate) fn register(
     operations: &[Operation<'_>],
     positions: &[usize],
     initial: Option<&str>,
+    is_prefix: bool,
 ) -> Result<Register, ScenarioError> {
     let (mut values, mut written) = (Values::default(), SortedMap::new());
     let mut ops = Vec::with_capacity(positions.len());
     let mut pieces = Vec::new();
     let of_key = positions.iter().map(|at| &operations[*at]);
     let notation = Notation::of(*model == super::KV, of_key);
+    let judged = judged_mismatches(operations, positions, is_prefix);
     for &position in positions {
         let operation = &operations[position];
         if !model.has(operation.f) {
@@ -39,7 +42,14 @@ pub(crate) fn register(
         if let Some(Effect::Append(piece)) = effect {
             pieces.push(piece);
         }
-        let effect = effect.filter(|_| operation.end != Outcome::Failed);
+        let effect = match effect {
+            Some(Effect::CompareAndSet(old, _)) if judged.contains(&position) => {
+                // The key may have held some value that nobody saw, and a store need not be able to create one by a `cas`.
+                let is_absent = matches!(values.text(old), "" | "nil");
+                (!is_absent).then_some(Effect::Mismatch(old))
+            }
+            _ => effect.filter(|_| operation.end != Outcome::Failed),
+        };
         ops.extend(effect.map(|effect| RegisterOp {
             effect,
             operation: position as u32,
@@ -61,6 +71,29 @@ pub(crate) fn register(
         refuse_lists(source, operations, &ops, is_given)?;
     }
     Ok(Register::new(ops, values, start, written))
+}
+
+/// The mismatches among the operations on a key that no conflict excuses: no other attempt to write overlaps them. In a prefix, one of
+/// unknown outcome may still be open.
+fn judged_mismatches(
+    operations: &[Operation<'_>],
+    positions: &[usize],
+    is_prefix: bool,
+) -> SortedSet<usize> {
+    let all = || positions.iter().map(|at| (*at, &operations[*at]));
+    if !all().any(|it| it.1.is_mismatch) || all().any(|it| it.1.f == "append") {
+        return SortedSet::new();
+    }
+    let attempts = || all().filter(|it| !matches!(it.1.f, "read" | "get"));
+    let span = |(_, it): (usize, &Operation<'_>)| match it.returned {
+        u64::MAX if !is_prefix => (it.invoked, it.invoked),
+        returned => (it.invoked, returned),
+    };
+    let are_alone = are_alone(&Vec::from_iter(attempts().map(span)));
+    let judged = attempts()
+        .zip(are_alone)
+        .filter(|it| it.0.1.is_mismatch && it.1);
+    judged.map(|it| it.0.0).collect()
 }
 
 /// Refuses a read of a list from a key with appends, unless the key was given that list as a whole.

@@ -21,7 +21,14 @@ pub(super) fn registers(
     let (mut violated, mut explained) = (Vec::new(), Vec::new());
     let (mut unknown, mut registers, mut findings) = (Vec::new(), Vec::new(), Findings::default());
     for ((key, positions), given) in keys.iter().zip(&initial) {
-        let register = convert::register(whole.source, whole.model, operations, positions, *given)?;
+        let register = convert::register(
+            whole.source,
+            whole.model,
+            operations,
+            positions,
+            *given,
+            options.is_prefix,
+        )?;
         findings.judged += register.judged();
         let mut undecided = |why: &str| unknown.push(format!("{why}{}", whole.on_key(key)));
         match register.counterexample(budget) {

@@ -177,8 +177,65 @@ fn random_history(ops: &[PlannedOp], style: Style, wrong: &[Mutation]) -> Vec<Ca
     calls
 }
 
+/// Makes some compare-and-swaps say only that they did not match: those that did not, and by mistake those that `wrong` selects.
+fn with_mismatches(calls: &mut [Call], wrong: u8) {
+    for (index, call) in calls.iter_mut().enumerate() {
+        let is_refused = match call.response {
+            Some(Response::Found(..)) => true,
+            Some(Response::Written(_)) => wrong >> (index % 8) & 1 == 1,
+            None => false,
+        };
+        if is_refused && matches!(call.request, Request::Cas(..)) {
+            call.exchange.response = Some(Response::Found(Some(Value::OTHER), Revision(0)));
+        }
+    }
+}
+
+/// Operations of which half compare, and few overlap.
+fn swaps(most: usize) -> impl Strategy<Value = Vec<PlannedOp>> {
+    let swap = |mut op: PlannedOp| {
+        op.kind = if op.early.is_multiple_of(2) {
+            7
+        } else {
+            op.kind
+        };
+        (op.early, op.late) = (op.early / (1 + op.late % 8), op.late / (1 + op.early % 8));
+        op
+    };
+    ops(most).prop_map(move |ops| ops.into_iter().map(swap).collect())
+}
+
 proptest! {
     #![proptest_config(crate::test_util::seeded())]
+
+    #[test]
+    fn mismatches_agree_with_the_definition_on_small_histories(
+        ops in swaps(8), style in styles(), wrong in mutations(), refusals: (u8, u8)
+    ) {
+        let mut calls = random_history(&ops, Style { swaps: true, ..style }, &wrong);
+        with_mismatches(&mut calls, refusals.0 & refusals.1);
+        // Each call has a client of its own, so one without a response never ends.
+        let is_excused = |call: &Call| {
+            let overlaps = |other: &Call| other.op != call.op && other.invoked < call.returned && call.invoked < other.returned;
+            super::super::mismatches::expected(call).is_some() && calls.iter().any(|it| !it.request.is_read() && overlaps(it))
+        };
+        let judged = Vec::from_iter(calls.iter().filter(|it| !is_excused(it)).copied());
+        prop_assert_eq!(check(&calls, BUDGET).holds(), brute_force::is_linearizable(&judged));
+        // With one client, a write without a response excuses nothing, and the search has to place it.
+        calls.iter_mut().for_each(|it| it.client = NodeId::client(1));
+        let chosen = super::super::mismatches::judged(Calls::Stored(&calls), &all_on_one_key(&calls));
+        let is_judged = |it: &&Call| chosen.contains(&it.op.0) || super::super::mismatches::expected(it).is_none();
+        let judged = Vec::from_iter(calls.iter().filter(is_judged).copied());
+        prop_assert_eq!(check(&calls, BUDGET).holds(), brute_force::is_linearizable(&judged));
+    }
+
+    #[test]
+    fn true_mismatches_pass_in_larger_histories(ops in swaps(200), style in styles()) {
+        let mut calls = random_history(&ops, Style { swaps: true, ..style }, &[]);
+        with_mismatches(&mut calls, 0);
+        calls.iter_mut().for_each(|it| it.client = NodeId::client(1));
+        prop_assert!(!check(&calls, 5_000).is_violated());
+    }
 
     #[test]
     fn algorithms_agree_with_the_definition_on_small_histories(
