@@ -1,7 +1,8 @@
 //! Every check of real servers against every way to be broken.
 //!
-//! The server in `src/replicated/` has a switch for each column. In each row the correct server must pass. A server with a bug must
-//! be convicted, unless the definition of that check allows what the bug does. An unknown result is wrong in every cell.
+//! The server in `src/replicated/` has a switch for each column. In each row the correct server must pass, and the check must notice
+//! the controls. A server with a bug must be convicted, unless the definition of that check allows what the bug does. An unknown result
+//! is wrong in every cell.
 
 mod scenarios;
 
@@ -109,7 +110,7 @@ fn run(folder: &Folder, flags: &str) -> (Option<i32>, String) {
 /// Runs all cells of a row, and then names each that has a wrong result.
 fn assert_row(&(name, check, cells): &Row) {
     let mut wrong = Vec::new();
-    let (code, printed) = run(&check.folder(name, ""), "");
+    let (code, printed) = run(&check.folder(name, ""), "--controls");
     if code != Some(0) {
         wrong.push(format!(
             "the correct server must pass, but the exit code is {code:?}:\n{printed}"
