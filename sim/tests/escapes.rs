@@ -66,6 +66,10 @@ impl Store {
             "sleep" => thread::sleep(Duration::from_micros(1)),
             "park" => thread::park_timeout(Duration::from_micros(1)),
             "file" => _ = fs::write("state", "x"),
+            "needed_file" => fs::write("state", "x").expect("the state is written"),
+            "file_and_hash" => {
+                self.0 = std::hash::RandomState::new().hash_one(fs::write("state", "x").is_ok())
+            }
             "open_file" => _ = OPEN_FILE.get().map(|mut file| file.write(b"x")),
             "socket" => _ = std::net::UdpSocket::bind("127.0.0.1:0"),
             // Within a madsim runtime this panics. The fresh process has none.
@@ -116,6 +120,13 @@ fn expect(escape: &str, command: &str, code: i32, texts: &[&str]) -> String {
         .expect("the program runs");
     let printed = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
     assert_eq!(output.status.code(), Some(code), "{printed}");
+    let is_guarded = command.contains("--check-determinism") && !command.ends_with("escape file");
+    let written =
+        ["state", "log"].map(|name| fs::read(folder.path().join(name)).unwrap_or_default());
+    assert!(
+        !is_guarded || written.iter().all(Vec::is_empty),
+        "a file was written\n{printed}"
+    );
     for text in texts {
         assert!(printed.contains(text), "no `{text}` in\n{printed}");
     }
@@ -164,6 +175,21 @@ fn trials_of_the_tracer() -> Vec<Trial> {
         trial("prints_allocations_and_hash_maps_are_no_escapes", || {
             let printed = expect("harmless", CHECK, 0, &[SAME]);
             assert!(!printed.contains("code under test"), "{printed}");
+        }),
+        trial("no_repetition_of_a_run_writes_a_file", || {
+            let command = format!("{CHECK} --artifacts failures");
+            expect(
+                "needed_file",
+                &command,
+                1,
+                &["n2 panicked", "(stopped)", SAME],
+            );
+            expect(
+                "file_and_hash",
+                &command,
+                1,
+                &["NOT DETERMINISTIC", "(stopped)"],
+            );
         }),
         trial("other_kinds_stay_forbidden", || {
             let allowed = format!("{CHECK} --allow-escape clock");

@@ -250,21 +250,48 @@ pub fn announce_steps() {
     tracee::announce_runs();
 }
 
-/// Runs a command line of this program that makes one run and [announces it](announce_steps), without a variable. It only watches:
-/// every call takes effect.
+/// What happens to the escapes of the runs whose digests are compared. All must be made under the same one.
+#[derive(Clone, Copy)]
+pub enum Guard<'a> {
+    /// Each takes effect.
+    Watches,
+    /// Those that would change something fail, as in a test. These kinds are allowed.
+    Stops(&'a [Kind]),
+}
+
+impl<'a> Guard<'a> {
+    /// The kinds that are neither named nor stopped.
+    pub fn allowed(self) -> &'a [Kind] {
+        match self {
+            Guard::Watches => &[],
+            Guard::Stops(allowed) => allowed,
+        }
+    }
+
+    /// Does some work in this process, whose runs it guards without naming their escapes. Where that is not possible, [`trace`] says why.
+    pub fn around<R: Send>(self, work: impl Fn() -> R + Sync) -> R {
+        let Guard::Stops(allowed) = self else {
+            return work();
+        };
+        let without_effect = [Kind::Clock, Kind::Date, Kind::Random, Kind::HashSeed];
+        watch(&[allowed, &without_effect].concat(), |_| work()).0
+    }
+}
+
+/// Runs a command line of this program that makes one run and [announces it](announce_steps), without a variable.
 ///
 /// # Errors
 /// Why the process cannot be traced.
 pub fn trace(
     command: (&[OsString], &str),
     input: &[u8],
-    allowed: &[Kind],
+    guard: Guard<'_>,
 ) -> io::Result<(Output, Found)> {
     #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-    return fresh_process::on_tracing_thread(|| fresh_process::trace(command, input, allowed));
+    return fresh_process::on_tracing_thread(|| fresh_process::trace(command, input, guard));
     #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
     {
-        let _ = (command, input, allowed);
+        let _ = (command, input, guard);
         Err(io::Error::other(OTHER_SYSTEM))
     }
 }

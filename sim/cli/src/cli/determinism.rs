@@ -11,7 +11,7 @@ use netsplit_report::output::lock;
 use netsplit_testbed::run::{Run, Runnable};
 use netsplit_testbed::world::runtime::Backend;
 
-use super::escapes::{self, Found, Kind};
+use super::escapes::{self, Found, Guard, Kind};
 use super::{in_test, interrupt};
 use netsplit_report::fresh_thread::on_fresh_thread;
 use netsplit_report::trace::{self, TraceFilter};
@@ -88,12 +88,18 @@ impl Checked {
     }
 }
 
-/// Repeats every run in a process of its own, and looks for escapes that are not `allowed`. A signal ends the work early.
+/// The guard for the runs of a scenario. The supervisor simulates every call of a program, and makes real ones for that.
+pub(super) fn guard_of<'a>(scenario: &dyn Runnable, guard: Guard<'a>) -> Guard<'a> {
+    scenario.program().map_or(guard, |_| Guard::Watches)
+}
+
+/// Repeats every run in a process of its own, and looks for the escapes that `guard` does not allow. The first runs
+/// have been made under the same guard. A signal ends the work early.
 pub(super) fn check(
     scenarios: &[Box<dyn Runnable>],
     (jobs, runs): (&[Job], &[Run]),
     backend: Backend,
-    allowed: &[Kind],
+    guard: Guard<'_>,
     threads: usize,
     done: impl Fn() + Sync,
 ) -> Checked {
@@ -110,7 +116,7 @@ pub(super) fn check(
         let repetition = again(
             &*scenarios[job.0],
             &runs[place],
-            (backend, allowed),
+            (backend, guard_of(&*scenarios[job.0], guard)),
             is_first,
         );
         done();
@@ -146,46 +152,50 @@ pub(super) fn check(
 fn again(
     scenario: &dyn Runnable,
     run: &Run,
-    (backend, allowed): (Backend, &[Kind]),
+    (backend, guard): (Backend, Guard<'_>),
     is_first: bool,
 ) -> io::Result<Repetition> {
-    let (digest, found) = digest_and_escapes(scenario, run.seed, backend, allowed)?;
+    let (digest, found) = in_fresh_process(scenario, run.seed, "--digest", (backend, guard))?;
     let is_same = digest.trim() == format!("{:016x}", run.digest)
-        && (!is_first || scenario.run(run.seed, backend).digest == run.digest);
+        && (!is_first || guard.around(|| scenario.run(run.seed, backend).digest) == run.digest);
     Ok(Repetition {
-        difference: (!is_same).then(|| difference(scenario, run.seed, backend)),
+        difference: (!is_same).then(|| difference(scenario, run.seed, (backend, guard))),
         found,
     })
 }
 
-/// The digest of a run in a fresh process, and its escapes or the reason why it was not traced.
-fn digest_and_escapes(
+/// What a replay with this flag prints in a fresh process, and its escapes or the reason why it was not traced.
+fn in_fresh_process(
     scenario: &dyn Runnable,
     seed: u64,
-    backend: Backend,
-    allowed: &[Kind],
+    flag: &str,
+    (backend, guard): (Backend, Guard<'_>),
 ) -> io::Result<(String, Found)> {
-    let flags = [&["--digest"], backend.flags()].concat();
+    let flags = [&[flag], backend.flags()].concat();
     // The supervisor simulates every call of a program, and needs ptrace for that.
     if scenario.program().is_some() {
         return Ok((replay(scenario, seed, &flags)?, Found::default()));
     }
     let command = replay_command(seed, &[&flags[..], &["--announce-steps"]].concat())?;
     let input = scenario.source().text.as_bytes();
-    match escapes::trace((&command, trace::VARIABLE), input, allowed) {
+    match escapes::trace((&command, trace::VARIABLE), input, guard) {
         Ok((output, found)) => Ok((printed(scenario, seed, &output)?, found)),
         Err(why) => Ok((replay(scenario, seed, &flags)?, Found::nothing(why))),
     }
 }
 
 /// Where a run differs in a fresh process.
-fn difference(scenario: &dyn Runnable, seed: u64, backend: Backend) -> String {
-    let there = match replay(scenario, seed, &[&["--payloads"], backend.flags()].concat()) {
-        Ok(there) => there,
+fn difference(
+    scenario: &dyn Runnable,
+    seed: u64,
+    (backend, guard): (Backend, Guard<'_>),
+) -> String {
+    let there = match in_fresh_process(scenario, seed, "--payloads", (backend, guard)) {
+        Ok((there, _)) => there,
         Err(error) => return format!("the digests differ; no trace: {error}"),
     };
     let (_, here) = trace::text(TraceFilter::everything().with_payloads(), || {
-        on_fresh_thread(|| scenario.run_traced(seed, backend))
+        guard.around(|| on_fresh_thread(|| scenario.run_traced(seed, backend)))
     });
     let causes = scenario
         .program()

@@ -8,7 +8,7 @@ use std::sync::Mutex;
 use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use miette::Report;
-use netsplit_report::escapes::Kind;
+use netsplit_report::escapes::{Guard, Kind};
 use netsplit_testbed::run::{Measures, Run, RunOptions, Runnable, Summary, Verdict};
 use netsplit_testbed::scenario::scenario_seeds;
 use netsplit_testbed::world::runtime::Backend;
@@ -90,6 +90,25 @@ pub(super) fn backends() -> impl TypedValueParser<Value = Backend> {
 }
 
 impl RunArgs {
+    /// What happens to calls that leave the simulation.
+    fn guard(&self) -> Guard<'_> {
+        match self.check_determinism {
+            true => Guard::Stops(&self.allow_escape),
+            false => Guard::Watches,
+        }
+    }
+
+    /// The same for the runs that explain failures. Those of programs are faster without a tracer.
+    fn guard_of_failures(&self, rows: &[(&dyn Runnable, Summary)]) -> Guard<'_> {
+        let mut failed = rows
+            .iter()
+            .filter(|(_, summary)| summary.first_failing.is_some());
+        match failed.any(|(scenario, _)| scenario.program().is_none()) {
+            true => self.guard(),
+            false => Guard::Watches,
+        }
+    }
+
     /// Seeds that replace those of the files.
     fn seeds(&self) -> Option<Range<u64>> {
         let one = self.seed.map(|seed| seed..seed.saturating_add(1));
@@ -264,7 +283,7 @@ impl Testbed<'_> {
             }
             live.bar.finish_and_clear();
             let made = std::mem::take(&mut *made);
-            self.explain(&made.rows.clone(), args.host, |failures| {
+            self.explain(&made.rows.clone(), args, |failures| {
                 self.report_runs(
                     (matrix, cells),
                     Made { failures, ..made },
@@ -280,15 +299,15 @@ impl Testbed<'_> {
     fn explain(
         &self,
         rows: &[(&dyn Runnable, Summary)],
-        backend: Backend,
+        args: &RunArgs,
         report: impl FnOnce(String) -> Result<u8, Report>,
     ) -> Result<u8, Report> {
         let program = &self.program;
-        let text = |most| verdict::failures(rows, program, backend, most);
+        let text = |most| verdict::failures(rows, program, args.host, most);
         match interrupt::asked() {
             true => report(text(0)),
             false => interrupt::abandonable(
-                || text(EXPLAINED),
+                || args.guard_of_failures(rows).around(|| text(EXPLAINED)),
                 |explained| report(explained.unwrap_or_else(|| text(0))),
             ),
         }
@@ -388,7 +407,8 @@ impl Testbed<'_> {
         let is_partial = is_interrupted || !skipped.is_empty();
         let code = code(worst.max(is_partial.then_some(Verdict::Unknown)));
         interrupt::reported(code);
-        self.write_slow_reports(&args.ci, &rows, is_interrupted)?;
+        (args.guard_of_failures(&rows))
+            .around(|| self.write_slow_reports(&args.ci, &rows, is_interrupted))?;
         Ok(code)
     }
 }
@@ -420,8 +440,10 @@ fn make_runs<'a>(
             let explained = &mut *lock(&explained);
             is_failure && explained.len() < EXPLAINED && explained.insert(place)
         };
-        let options = RunOptions::on(backend).measuring(measures);
-        let (mut run, _) = witness::run(scenario, seed, options, is_explained);
+        let mut run = determinism::guard_of(scenario, args.guard()).around(|| {
+            let options = RunOptions::on(backend).measuring(measures);
+            witness::run(scenario, seed, options, &is_explained).0
+        });
         let performance = run.performance.take();
         let figures = (measures == Measures::Performance)
             .then(|| Figures::of_run(&run, performance.as_deref()));
@@ -457,8 +479,8 @@ fn repeat(
     args: &RunArgs,
 ) -> (determinism::Checked, Option<String>) {
     let (bar, threads) = (progress(jobs.len() as u64), threads(args.jobs));
-    let (allowed, done) = (&args.allow_escape, || bar.inc(1));
-    let checked = determinism::check(scenarios, (jobs, runs), args.host, allowed, threads, done);
+    let (guard, done) = (args.guard(), || bar.inc(1));
+    let checked = determinism::check(scenarios, (jobs, runs), args.host, guard, threads, done);
     let interruption = match &checked.error {
         _ if interrupt::asked() => Some(NOT_REPEATED.to_owned()),
         Some(error) => Some(format!("a run could not be repeated: {error}")),

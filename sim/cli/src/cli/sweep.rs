@@ -439,7 +439,14 @@ impl Testbed<'_> {
             // The fresh process must reproduce the digest of the sweep.
             run.digest = u64::from_str_radix(&swept.digest, 16).unwrap_or(run.digest);
             let made = (&[(0, seed)][..], &[run][..]);
-            let checked = determinism::check(&scenarios, made, Backend::Default, &[], 1, || {});
+            let checked = determinism::check(
+                &scenarios,
+                made,
+                Backend::Default,
+                super::escapes::Guard::Watches,
+                1,
+                || {},
+            );
             text += &match (&checked.error, checked.findings.first()) {
                 (Some(error), _) => format!("  the run could not be repeated: {error}\n"),
                 _ if checked.has_diverged && resumed.contains_key(&seed) => format!(

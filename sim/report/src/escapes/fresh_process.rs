@@ -14,7 +14,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
 use super::tracer::{self, Policy, Tracer};
-use super::{Found, Kind};
+use super::{Found, Guard};
 
 /// A seized process. If it is dropped before it is released, it is killed.
 pub(super) struct Seized(Option<Pid>);
@@ -89,7 +89,7 @@ fn all_of(pipe: Option<impl Read>) -> io::Result<Vec<u8>> {
 pub(super) fn trace(
     (command, unset): (&[OsString], &str),
     input: &[u8],
-    allowed: &[Kind],
+    guard: Guard<'_>,
 ) -> io::Result<(Output, Found)> {
     let (mut child, process) = Seized::shell(command, &[unset], tracer::OPTIONS)?;
     let (stdin, stdout, stderr) = (child.stdin.take(), child.stdout.take(), child.stderr.take());
@@ -102,7 +102,8 @@ pub(super) fn trace(
         let stdout = Builder::new().spawn_scoped(scope, || all_of(stdout))?;
         let stderr = Builder::new().spawn_scoped(scope, || all_of(stderr))?;
         let mut tracer = Tracer::new(Policy {
-            allowed: allowed.to_vec(),
+            allowed: guard.allowed().to_vec(),
+            stops: matches!(guard, Guard::Stops(_)),
             alarm: None,
         });
         let status = ExitStatus::from_raw(tracer.follow(id_of(&child))?);

@@ -37,7 +37,9 @@ const DEBUG_CONTROL: usize = 7;
 pub(super) struct Policy {
     /// Kinds that it leaves alone.
     pub(super) allowed: Vec<Kind>,
-    /// In a test, the address of an `AtomicBool` to set at an escape. Calls that would change something then fail with `EPERM`.
+    /// Whether the other calls fail with `EPERM` if they would change something.
+    pub(super) stops: bool,
+    /// In a test, the address of an `AtomicBool` to set at an escape.
     pub(super) alarm: Option<u64>,
 }
 
@@ -238,7 +240,7 @@ impl Tracer {
         let fails = self.policy.alarm.is_some() || suspect.kind.fails();
         let callers = Callers::of(if fails { &frames } else { &[] }, run.report_stack);
         if !callers.are_harmless(suspect.kind) {
-            let is_stopped = self.policy.alarm.is_some() && suspect.has_effect;
+            let is_stopped = self.policy.stops && suspect.has_effect;
             if is_stopped {
                 suspect.detour.registers.orig_rax = NO_CALL;
                 suspect.detour.registers.rax = -i64::from(libc::EPERM) as u64;

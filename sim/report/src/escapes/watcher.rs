@@ -45,6 +45,7 @@ pub(super) fn watch<R: Send>(
     let (thread, begun, result) = on_fresh_thread(|| {
         let policy = Policy {
             allowed: allowed.to_vec(),
+            stops: true,
             alarm: Some(ptr::from_ref(&alarm).expose_provenance() as u64),
         };
         let thread = gettid().as_raw();
