@@ -17,6 +17,32 @@ use crate::text::printable;
 const LONGEST_CHAIN: usize = 8;
 const LARGEST_FILE: u64 = 1 << 16;
 
+/// How OpenSSL, GnuTLS, Go, Java, Node.js, rustls, Erlang and .NET say that a certificate is not valid on a date, in lower case and without gaps.
+const OF_THE_DATE: [&str; 11] = [
+    "certificatehasexpired",
+    "certificateexpired",
+    "certhasexpired",
+    "certexpired",
+    "expiredcertificate",
+    "certificate:expired",
+    "certificateisnotyetvalid",
+    "certificatenotyetvalid",
+    "certnotyetvalid",
+    "certificate:notvalidyet",
+    "nottimevalid",
+];
+/// How they say that they have refused one, without the reason.
+const OF_A_CERTIFICATE: [&str; 8] = [
+    "certificateverifyfailed",
+    "certificateverificationfailed",
+    "failedtoverifycertificate",
+    "badcertificate",
+    "invalidpeercertificate",
+    "validitycheckfailed",
+    "notyetvalid",
+    "certificateunknown",
+];
+
 /// What the wall clocks show at the start of a run, in seconds since 1970.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
@@ -65,19 +91,35 @@ impl Date {
     /// The same for a file of the machine.
     pub(crate) fn refuses_file(self, path: &Path) -> Option<String> {
         let is_small = path.metadata().ok()?.len() <= LARGEST_FILE;
-        self.refuses(
-            path,
-            &is_small.then(|| std::fs::read_to_string(path).ok())??,
-        )
+        let text = is_small.then(|| std::fs::read_to_string(path).ok())??;
+        // One within a source file is an example or an authority, for which nobody would change the date.
+        let is_named_so = path.extension().is_some_and(|it| {
+            ["pem", "crt", "cer", "cert"]
+                .iter()
+                .any(|known| it == *known)
+        });
+        let is_pem = is_named_so || text.trim_start().starts_with("-----BEGIN ");
+        self.refuses(path, &text).filter(|_| is_pem)
     }
 
-    /// The same for the complaint in a log, since a key store shows nobody else its certificates.
-    pub(crate) fn is_blamed_in(self, log: &str) -> Option<String> {
-        let log = log.to_ascii_lowercase().replace(' ', "");
-        let complains = ["notyetvalid", "certificatehasexpired", "certificateexpired"]
-            .iter()
-            .any(|it| log.contains(it));
-        complains.then(|| format!("a certificate is not valid on {self}, the date of the servers. Set `date` under [options]"))
+    /// Why a log shows that the date is at fault, if it does. `invalid` says why one of the program's certificates is not valid. It
+    /// may be unknown, since a key store shows nobody else its certificates.
+    pub(crate) fn blame(self, log: &str, invalid: Option<&str>) -> Option<String> {
+        let lines = log
+            .lines()
+            .map(|line| line.to_ascii_lowercase().replace([' ', '_', '-'], ""));
+        let lines = Vec::from_iter(lines);
+        let has = |words: &[&str]| {
+            lines
+                .iter()
+                .any(|line| words.iter().any(|word| line.contains(word)))
+        };
+        match invalid {
+            Some(why) if has(&OF_THE_DATE) || has(&OF_A_CERTIFICATE) => Some(why.to_owned()),
+            _ => has(&OF_THE_DATE).then(|| {
+                format!("a certificate is not valid on {self}, the date of the servers. Set `date` under [options]")
+            }),
+        }
     }
 }
 

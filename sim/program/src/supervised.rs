@@ -13,10 +13,11 @@ use netsplit_testbed::world::latency::Latency;
 use netsplit_testbed::world::runtime::Backend;
 
 use crate::date::Date;
+use crate::harness::assertions::ASSERTION;
 use crate::maelstrom::checks::OPERATIONS_SUCCEED;
 use crate::maelstrom::invariants::{ANSWERS_INIT, KEEPS_RUNNING, NO_ENDLESS_LOOP};
 use crate::system::mode::COMMANDS_SUCCEED;
-use crate::text::joined;
+use crate::text::{joined, printable};
 
 /// The latency that takes the place of none. Steps take no time, so without it no two requests would overlap, and a node that
 /// asks again and again would stop the clock.
@@ -67,6 +68,10 @@ pub(crate) struct Reports {
     last: BTreeMap<NodeId, (Report, bool)>,
     exceeded_limits: BTreeSet<String>,
     code_files: BTreeSet<PathBuf>,
+    /// The first change in a mount that two nodes have: the node, the path, and the name of the mount.
+    shared_change: Option<(NodeId, PathBuf, String)>,
+    /// The ports that a server has bound only for IPv6 and so has not served at, with whether another node has tried.
+    ipv6_only: BTreeMap<(NodeId, u16), bool>,
 }
 
 impl Reports {
@@ -77,6 +82,16 @@ impl Reports {
         self.survived.append(&mut report.survived);
         self.exceeded_limits.append(&mut report.exceeded_limits);
         self.code_files.append(&mut report.code_files);
+        let change = report
+            .shared_changes
+            .pop_first()
+            .map(|(name, path)| (node, path, name));
+        self.shared_change = self.shared_change.take().or(change);
+        for (port, is_tried) in &report.ipv6_only_ports {
+            if *is_tried || !report.has_served {
+                *self.ipv6_only.entry((node, *port)).or_default() |= is_tried;
+            }
+        }
         self.last.insert(node, (report, has_ended));
     }
 
@@ -118,7 +133,8 @@ impl Reports {
         ))
     }
 
-    /// Makes a result UNKNOWN that a certificate explains which is not valid on the `date`. `own` is one among the servers' files.
+    /// Makes a result UNKNOWN in which a log complains of a certificate that is not valid on the `date`. `own` says why one among
+    /// the servers' files is not. Without a complaint no certificate is blamed: many programs carry one that they never use.
     pub(crate) fn blame_date(&self, run: &mut Run, date: Date, own: Option<String>) {
         let is_explained =
             |it: &Violation| ENDS.contains(&it.broken) || STALLS.contains(&it.broken);
@@ -127,16 +143,61 @@ impl Reports {
         {
             return;
         }
-        let mut logs = run
-            .violations
-            .iter()
-            .map(|it| &it.evidence)
-            .chain(&run.unknown);
-        let why = own.or_else(|| self.code_files.iter().find_map(|it| date.refuses_file(it)));
-        match why.or_else(|| logs.find_map(|it| date.is_blamed_in(it))) {
+        let invalid = own.or_else(|| self.code_files.iter().find_map(|it| date.refuses_file(it)));
+        let logs = run.violations.iter().map(|it| &it.evidence);
+        let why = (logs.chain(&run.unknown)).find_map(|log| date.blame(log, invalid.as_deref()));
+        match why {
             Some(why) if run.violations.is_empty() => run.unknown.insert(run.missed, why),
             Some(why) => run.acquit(&why),
-            None => {}
+            None => {
+                // A server may refuse its peers without a word.
+                let stall = run
+                    .violations
+                    .iter_mut()
+                    .find(|it| STALLS.contains(&it.broken));
+                if let Some((stall, invalid)) = stall.zip(invalid) {
+                    stall.evidence += &format!("\n  if the servers use it: {invalid}");
+                }
+            }
+        }
+    }
+
+    /// Makes a result UNKNOWN that a server explains which listens only for IPv6. That makes no wrong answer right.
+    fn blame_ipv6(&self, run: &mut Run) {
+        let tried = self.ipv6_only.iter().find(|(_, is_tried)| **is_tried);
+        let Some(((node, port), is_tried)) = tried.or(self.ipv6_only.first_key_value()) else {
+            return;
+        };
+        let why = format!(
+            "{node} listens at port {port} only for IPv6, and nodes reach each other only over IPv4: bind it to 0.0.0.0 too"
+        );
+        // One that a peer has tried to reach can make that peer fail in any way.
+        let is_explained = |violation: &Violation| {
+            let is_of_peer =
+                [KEEPS_RUNNING, COMMANDS_SUCCEED, ASSERTION].contains(&violation.broken);
+            STALLS.contains(&violation.broken) || *is_tried && is_of_peer
+        };
+        match &run.violations[..] {
+            [] if run.unknown.is_empty() => {}
+            [] => run.unknown.insert(run.missed, why),
+            violations if violations.iter().all(is_explained) => run.acquit(&why),
+            _ => {}
+        }
+    }
+
+    /// Makes any result UNKNOWN if a node has changed a mount that another has, since that one has not seen the change.
+    fn refuse_shared_change(&self, run: &mut Run) {
+        let Some((node, path, name)) = &self.shared_change else {
+            return;
+        };
+        let path = printable(path.as_os_str().as_encoded_bytes(), 200);
+        let why = format!(
+            "a folder that nodes share cannot be simulated: {node} has changed {path} in the mount {name}. \
+             Give each node a folder of its own, or put the files there before the run"
+        );
+        match run.violations.is_empty() {
+            true => run.make_unknown(why),
+            false => run.acquit(&why),
         }
     }
 
@@ -145,11 +206,14 @@ impl Reports {
         run.executed = Executed::of(&self.code_files);
         if let Some(trouble) = trouble {
             run.make_unknown(trouble.to_owned());
+        } else if self.shared_change.is_some() {
+            self.refuse_shared_change(run);
         } else if !run.violations.is_empty()
             && let Some(excuse) = self.excuse(run)
         {
             run.acquit(&excuse);
         }
+        self.blame_ipv6(run);
         let mut causes = String::new();
         if !self.unsupported_calls.is_empty() {
             let calls = joined(&self.unsupported_calls, ", ");

@@ -98,9 +98,17 @@ impl Directory {
         system::put_file(self, path, bytes)
     }
 
-    /// Makes all files durable at once, as an operator does who has installed a node.
+    /// Makes all files durable at once, as an operator does who has installed a node. Those in memory come back whenever that is emptied.
     pub fn persist_all(&self) -> io::Result<()> {
-        self.ledger().persist_all()
+        system::persist_all(self)
+    }
+
+    /// Empties its file systems in memory, as the start of a container does. Call it between two lives of the node.
+    ///
+    /// They are `/dev/shm` and those that its [`Root`] names, or on a disk without a root `/dev/shm`, `/run` and `/tmp`. What the caller has
+    /// put there comes back, and what was there at [`persist_all`](Self::persist_all).
+    pub fn empty_memory(&self) -> io::Result<()> {
+        system::empty_memory(self)
     }
 
     /// Takes what guests have asked of the disk.
@@ -138,7 +146,8 @@ impl Directory {
         self.ledger().persist(last, Some(seed));
     }
 
-    /// Leaves what was synced, and for half of the seeds a random part of the rest. Call it between two lives of the node.
+    /// Leaves what was synced, and for half of the seeds a random part of the rest. It also
+    /// [empties the memory](Self::empty_memory). Call it between two lives of the node.
     pub fn lose_power(&self, seed: u64) -> io::Result<()> {
         system::lose_power(self, seed)
     }

@@ -56,6 +56,8 @@
 //! | `waits`, `missing` | where a guest hangs, and which programs it lacks |
 //! | `calls/` | the table of system calls, their handlers and their trace |
 //! | `lookup`, `overlay`, `ledger`, `mappings` | paths and files |
+//! | `mounts`, `scratch_folders` | file systems in memory, and the node's own `/tmp` |
+//! | `sdk` | the library that the SDKs of Antithesis load |
 //! | `disk/` | what a power loss leaves of them |
 //! | `net/` | sockets, and the names of hosts |
 //! | `x86_64/` | registers, signal frames, the vDSO and the filter |
@@ -89,7 +91,7 @@ pub use guest::{CommandId, Guest, HISTORY_FILE, Pace, SDK_FILE, Step};
 pub use network::{Arrival, ConnectionId, Departure, Hosts, Network, Segment, WINDOW_BYTES};
 pub use program::{Identity, Program};
 pub use report::Report;
-pub use root::{Root, RootedCommand};
+pub use root::{MountKind, Root, RootedCommand};
 pub use snapshot::Snapshot;
 pub use start::{Clock, Limits, Start};
 pub use system::Heap;

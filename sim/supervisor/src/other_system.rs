@@ -51,10 +51,6 @@ impl Ledger {
 
     pub(crate) fn set_fault(&mut self, _fault: Option<DiskFault>) {}
 
-    pub(crate) fn persist_all(&mut self) -> io::Result<()> {
-        Ok(())
-    }
-
     pub(crate) fn persist(&mut self, _last: SyncId, _failure: Option<u64>) {}
 }
 
@@ -88,6 +84,14 @@ pub(crate) fn ensure_folder(_: &Directory, _path: &Path, _mode: u32) -> io::Resu
 
 pub(crate) fn put_file(_: &Directory, _path: &Path, _bytes: &[u8]) -> io::Result<()> {
     Err(io::Error::other(StartError::OtherSystem))
+}
+
+pub(crate) fn persist_all(_: &Directory) -> io::Result<()> {
+    Ok(())
+}
+
+pub(crate) fn empty_memory(_: &Directory) -> io::Result<()> {
+    Ok(())
 }
 
 pub(crate) fn lose_power(_: &Directory, _seed: u64) -> io::Result<()> {

@@ -1,6 +1,6 @@
 //! What a guest's caller must know before it blames the guest.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 /// Where the supervisor has failed a guest so far, and what the guest consists of.
@@ -19,6 +19,10 @@ pub struct Report {
     pub has_served: bool,
     /// The limits of the supervisor at which a call has failed, such as `256 processes`.
     pub exceeded_limits: BTreeSet<String>,
+    /// The first path that it has changed in each [shared mount](crate::MountKind::Shared), by the name of that. No other node sees it.
+    pub shared_changes: BTreeMap<String, PathBuf>,
+    /// The ports that it has bound for IPv6 only, which no other node speaks. Each says whether one has tried to reach it.
+    pub ipv6_only_ports: BTreeMap<u16, bool>,
     /// The files of the machine that it has executed or loaded. Those that it has only read count unless they are the system's.
     pub code_files: BTreeSet<PathBuf>,
 }

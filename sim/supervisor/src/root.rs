@@ -10,9 +10,42 @@ pub struct Root {
     pub folder: PathBuf,
     /// Further files and folders: each path in the guest, and the real one. Neither has links.
     pub mounts: Vec<(PathBuf, PathBuf)>,
+    /// The kind of each mount, also of those that have no real path, by its path in the guest. The innermost counts.
+    pub kinds: Vec<(PathBuf, MountKind)>,
+}
+
+/// What becomes of the changes below a path.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub enum MountKind {
+    /// They go to the node's disk.
+    Disk,
+    /// They stay in memory, as in a `tmpfs`, which hides what the root has there. See
+    /// [`Directory::empty_memory`](crate::Directory::empty_memory).
+    Memory,
+    /// They go to the node's disk, though other nodes should see them. The [`Report`](crate::Report) has them under this name.
+    Shared(String),
 }
 
 impl Root {
+    /// A folder without mounts.
+    pub fn new(folder: PathBuf) -> Self {
+        Self {
+            folder,
+            mounts: Vec::new(),
+            kinds: Vec::new(),
+        }
+    }
+
+    /// The innermost of its [`kinds`](Self::kinds) that has a path. Of two at one place the later one counts.
+    pub fn mount_of(&self, path: &Path) -> Option<(&Path, &MountKind)> {
+        let around = self
+            .kinds
+            .iter()
+            .filter(|(target, _)| path.starts_with(target));
+        let innermost = around.max_by_key(|(target, _)| target.as_os_str().len());
+        innermost.map(|(target, kind)| (&**target, kind))
+    }
+
     /// Where the machine has what a guest knows by this path, which has no links.
     pub fn real_path<'a>(&'a self, path: &Path) -> Cow<'a, Path> {
         let mounts = self.mounts.iter().map(|(target, real)| (&**target, real));

@@ -10,12 +10,15 @@ use netsplit_testbed::Source;
 use netsplit_testbed::scenario::ScenarioError;
 use serde_norway::{Mapping, Value};
 
+use super::budget::size_of_value;
 use super::inputs::{InputKind, Used, relative};
 use super::service::is_passed_over;
-use super::variables::{Lookup, interpolate, read_file};
+use super::variables::{Lookup, interpolate, read_file, split_name};
 
 /// A longer chain of `extends` is taken for a circle.
 const MOST_BASES: u32 = 8;
+/// What the reading of a file counts for, however short that is.
+const LEAST_FILE_BYTES: usize = 4096;
 /// The keys of a service that replace those of its base, where other lists are joined.
 const REPLACED: [&str; 3] = ["command", "entrypoint", "test"];
 
@@ -25,7 +28,7 @@ pub(super) struct File {
     pub(super) folder: PathBuf,
     pub(super) top: Value,
     /// Those of `.env`.
-    variables: BTreeMap<String, String>,
+    variables: Arc<BTreeMap<String, String>>,
     /// What it has taken from variables and other files. The files that it extends add to the same.
     pub(super) used: Arc<Used>,
 }
@@ -41,14 +44,28 @@ pub(super) fn read_text(
     InputLimit::SCENARIO.read(&name, None, &mut file)
 }
 
-/// Adds the variables of a file.
+/// Adds the variables of a file. An error shows the number of its line and the name of its variable, but no value.
 pub(super) fn read_variables(
     source: &Source,
-    lookup: Lookup<'_>,
+    (lookup, used): (Lookup<'_>, &Used),
     variables: &mut BTreeMap<String, String>,
 ) -> Result<(), ScenarioError> {
-    read_file(&source.text, lookup, variables).map_err(|(at, help)| {
-        ScenarioError::new(source, Some(at..at), "invalid variable").help(help)
+    read_file(&source.text, (lookup, &used.budget), variables).map_err(|(at, help)| {
+        let (before, rest) = source.text.split_at(at);
+        let (name, rest) = split_name(rest.trim_start_matches("export "));
+        let shown = match rest.trim_start_matches(' ').starts_with(['=', ':']) {
+            true => format!("{name}=..."),
+            false => "...".to_owned(),
+        };
+        let line_ends = before.matches('\n').count();
+        let concealed = Source::new(&source.path, "\n".repeat(line_ends) + &shown);
+        ScenarioError::new(
+            &concealed,
+            Some(line_ends..concealed.text.len()),
+            "invalid variable",
+        )
+        .label("its value is not shown")
+        .help(help)
     })
 }
 
@@ -102,29 +119,40 @@ fn merge(base: &mut Value, own: Value, key: &str) {
     }
 }
 
+fn too_large(source: &Source, why: &str) -> ScenarioError {
+    ScenarioError::new(
+        source,
+        None,
+        format!("this compose file is too large: {why}"),
+    )
+    .help("is this the right file?")
+}
+
 impl File {
     pub(super) fn read(source: Source) -> Result<File, ScenarioError> {
         let folder = crate::file::folder_of(&source);
         let (folder, mut variables) = (folder.canonicalize().unwrap_or(folder), BTreeMap::new());
+        let used = Arc::<Used>::default();
         if folder.join(".env").is_file() {
             let file = read_text(&folder.join(".env"), |why| {
                 ScenarioError::new(&source, None, why)
             })?;
-            read_variables(&file, &of_shell, &mut variables)?;
+            read_variables(&file, (&of_shell, &used), &mut variables)?;
         }
-        File::parse(source, folder, variables, Arc::default())
+        File::parse(source, folder, Arc::new(variables), used)
     }
 
     fn parse(
         source: Source,
         folder: PathBuf,
-        variables: BTreeMap<String, String>,
+        variables: Arc<BTreeMap<String, String>>,
         used: Arc<Used>,
     ) -> Result<File, ScenarioError> {
         let invalid = |error: serde_norway::Error| {
             let at = error.location().map(|place| place.index()..place.index());
             ScenarioError::new(&source, at, format!("invalid YAML: {error}"))
         };
+        (used.budget.spend_on_yaml(&source.text)).map_err(|why| too_large(&source, why))?;
         let mut top: Value = serde_norway::from_str(&source.text).map_err(invalid)?;
         // What is merged may have a `<<` of its own.
         let mut before = Value::Null;
@@ -144,6 +172,27 @@ impl File {
         Ok(File { top, ..file })
     }
 
+    /// Counts bytes that reading the project copies.
+    pub(super) fn spend(&self, bytes: usize) -> Result<(), ScenarioError> {
+        (self.used.budget.spend(bytes)).map_err(|why| too_large(&self.source, why))
+    }
+
+    /// A sentence that quotes this file, with `${NAME}` in place of the value of each variable.
+    pub(super) fn conceal(&self, text: &str) -> String {
+        self.used.values.conceal(text)
+    }
+
+    /// Reads a file that this one names, perhaps by a variable.
+    pub(super) fn read_named(
+        &self,
+        path: &Path,
+        missing: impl Fn(String) -> ScenarioError,
+    ) -> Result<Source, ScenarioError> {
+        let source = read_text(path, |why| missing(self.conceal(&why)))?;
+        self.spend(source.text.len().max(LEAST_FILE_BYTES))
+            .and(Ok(source))
+    }
+
     /// Notes a file on which runs depend.
     pub(super) fn note_file(&self, kind: InputKind, source: &Source) {
         let path = Path::new(&source.path);
@@ -160,6 +209,7 @@ impl File {
     /// The value of a variable on which runs depend.
     pub(super) fn variable(&self, name: &str) -> Option<String> {
         let value = self.value_of(name)?;
+        self.used.values.add(name, &value);
         // Many files mount `${PWD}/data`, and the project is the same in another folder.
         let portable = relative(Path::new(&value), &self.folder);
         (self.used).add(
@@ -183,10 +233,12 @@ impl File {
                     [top, ..] => !top.starts_with("x-"),
                     [] => true,
                 };
-                let replaced = interpolate(text, &|name| match has_effect {
+                let lookup = |name: &str| match has_effect {
                     true => self.variable(name),
                     false => self.value_of(name),
-                });
+                };
+                let replaced = interpolate(text, (&lookup, &self.used.budget));
+                let replaced = replaced.map_err(|mistake| mistake.explained());
                 *text = replaced.map_err(|help| {
                     self.invalid(&Vec::from_iter(path.iter().map(String::as_str)), help)
                 })?;
@@ -256,9 +308,14 @@ impl File {
     }
 
     fn extended(&self, name: &str, bases_left: u32) -> Result<Mapping, ScenarioError> {
+        self.spend(size_of_value(&self.top["services"][name]))?;
         let own = self.top["services"][name].as_mapping().cloned();
-        let mut own = own
-            .ok_or_else(|| self.invalid(&["services", name], "write a service with its `image`"))?;
+        let mut own = own.ok_or_else(|| {
+            // `extends` may have the name from a variable.
+            let message = self.conceal(&format!("`services.{name}`"));
+            let error = self.error(&["services", name], format!("invalid value of {message}"));
+            error.help("write a service with its `image`")
+        })?;
         let Some(base) = own.remove("extends") else {
             return Ok(own);
         };
@@ -279,7 +336,7 @@ impl File {
                     ));
                 }
                 Some(path) => File::parse(
-                    read_text(&path, invalid)?,
+                    self.read_named(&path, invalid)?,
                     self.folder.clone(),
                     self.variables.clone(),
                     self.used.clone(),

@@ -16,6 +16,8 @@ use sha2::{Digest, Sha256};
 use walkdir::{DirEntry, WalkDir};
 
 use super::Project;
+use super::budget::Budget;
+use super::secrets::Values;
 
 const ROUNDS: u32 = 100_000;
 /// A mounted folder with more files is read once by a process, as an image is. A sweep reads its scenario for each seed.
@@ -60,13 +62,18 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// The texts that reading a project has used, each by a plain hash that never leaves this module.
+/// What reading a project has used.
 #[derive(Default)]
-pub(super) struct Used(Mutex<BTreeMap<(InputKind, String), Quick>>);
+pub(super) struct Used {
+    /// Each text by a plain hash, which never leaves this module.
+    texts: Mutex<BTreeMap<(InputKind, String), Quick>>,
+    pub(super) values: Values,
+    pub(super) budget: Budget,
+}
 
 impl Used {
     pub(super) fn add(&self, kind: InputKind, name: String, text: &str) {
-        lock(&self.0).insert((kind, name), Sha256::digest(text).into());
+        lock(&self.texts).insert((kind, name), Sha256::digest(text).into());
     }
 }
 
@@ -167,7 +174,7 @@ fn mount_hash(source: &Path, project: &Path) -> Quick {
 impl Project {
     /// All that its runs depend on beyond its images. A variable that is not set has no entry. A process pays for each value once.
     pub(crate) fn inputs(&self) -> Inputs {
-        let (mut all, folder) = (lock(&self.file.used.0).clone(), &self.file.folder);
+        let (mut all, folder) = (lock(&self.file.used.texts).clone(), &self.file.folder);
         for service in &self.services {
             for mount in &service.mounts {
                 let Some(source) = &mount.source else {

@@ -1,21 +1,29 @@
 //! Compose files, by the Compose specification. `file` has the YAML, `variables` the interpolation, `service` each key, and
-//! `inputs` the hashes of all that a run depends on.
+//! `inputs` the hashes of all that a run depends on. `budget` bounds the work of reading, and `secrets` keeps values out of messages.
 
+mod budget;
 mod file;
 pub(crate) mod inputs;
+mod secrets;
 mod service;
 mod variables;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 
+use netsplit_testbed::run::Run;
 use netsplit_testbed::scenario::ScenarioError;
 use serde_norway::Value;
 
 use self::file::{File, read_text, text_of};
 use crate::container::image::Image;
-use crate::container::service::Service;
+use crate::container::service::{Service, Shared};
+
+/// The most containers of a project, with all replicas.
+const MOST_CONTAINERS: usize = 500;
+/// The most bind mounts of all its services. Each is compared with each.
+const MOST_BINDS: usize = 2000;
 
 /// The services of a compose file, in its order.
 pub(crate) struct Project {
@@ -75,6 +83,20 @@ impl Project {
                 .error(&["services"], "this compose file has no service")
                 .help("list them under `services`"));
         }
+        let containers: usize = services
+            .iter()
+            .map(|service| service.replicas as usize)
+            .sum();
+        let binds = services
+            .iter()
+            .flat_map(|service| &service.mounts)
+            .filter(|mount| mount.source.is_some());
+        if containers > MOST_CONTAINERS || binds.count() > MOST_BINDS {
+            let help = format!(
+                "a project can have {MOST_CONTAINERS} containers, and {MOST_BINDS} bind mounts"
+            );
+            return Err(file.refuse(&["services"], help));
+        }
         let mut project = Project {
             file,
             name,
@@ -83,6 +105,7 @@ impl Project {
         project.add_links()?;
         project.check_volumes()?;
         project.check_dependencies()?;
+        project.find_shared_mounts();
         Ok(project)
     }
 
@@ -90,7 +113,8 @@ impl Project {
     pub(crate) fn image(&self, service: &Service) -> Result<Arc<Image>, ScenarioError> {
         Image::find(&service.image, &self.file.folder).map_err(|lack| {
             let (message, help) = lack.explain(&service.image, service.build.as_deref());
-            self.error(service, "image", message).help(help)
+            self.error(service, "image", message)
+                .help(self.file.conceal(&help))
         })
     }
 
@@ -101,7 +125,64 @@ impl Project {
         key: &str,
         message: impl Into<String>,
     ) -> ScenarioError {
+        let message = self.file.conceal(&message.into());
         self.file.error(&["services", &service.name, key], message)
+    }
+
+    /// Replaces passwords and the like in a result, which quotes the commands and logs of guests.
+    pub(crate) fn conceal_secrets(&self, run: &mut Run) {
+        let evidence = run
+            .violations
+            .iter_mut()
+            .map(|violation| &mut violation.evidence);
+        for text in evidence.chain(&mut run.unknown) {
+            *text = self.file.used.values.conceal_secrets(text);
+        }
+    }
+
+    /// Tells each service which parts of its writable bind mounts another node has too.
+    fn find_shared_mounts(&mut self) {
+        let mut binds = Vec::new();
+        for (index, service) in self.services.iter().enumerate() {
+            for (mount, source) in service
+                .mounts
+                .iter()
+                .filter_map(|mount| Some((mount, mount.source.as_ref()?)))
+            {
+                let real = source
+                    .canonicalize()
+                    .unwrap_or_else(|_| source.components().collect());
+                let name = inputs::relative(source, &self.file.folder)
+                    .unwrap_or_else(|| source.display().to_string());
+                binds.push((
+                    index,
+                    mount.target.clone(),
+                    real,
+                    self.file.conceal(&format!("`{name}`")),
+                ));
+            }
+        }
+        for (index, target, source, name) in &binds {
+            let (own, mut parts) = (&self.services[*index], BTreeMap::new());
+            let others = binds
+                .iter()
+                .filter(|other| other.0 != *index || own.replicas > 1);
+            for (other, _, other_source, _) in others.filter(|_| !own.read_only.contains(target)) {
+                let whole = source.starts_with(other_source).then_some(Path::new(""));
+                if let Some(part) = whole.or(other_source.strip_prefix(source).ok()) {
+                    parts.entry(part).or_insert(*other);
+                }
+            }
+            let shared = Vec::from_iter(parts.into_iter().map(|(part, other)| Shared {
+                target: target.clone(),
+                part: part.to_owned(),
+                name: match other == *index {
+                    true => format!("{name}, which all replicas of `{}` have", own.name),
+                    false => format!("{name}, which `{}` has too", self.services[other].name),
+                },
+            }));
+            self.services[*index].shared.extend(shared);
+        }
     }
 
     /// Makes the name of each link one of the linked service.
@@ -136,8 +217,9 @@ impl Project {
                     .insert(volume, &service.name)
                     .filter(|other| **other != service.name);
                 if let Some(other) = other.or((service.replicas > 1).then_some(&service.name)) {
+                    let volume = self.file.conceal(&format!("`{volume}`"));
                     let help = format!(
-                        "nodes share no disk, and `{other}` has the volume `{volume}` too: give each its own"
+                        "nodes share no disk, and `{other}` has the volume {volume} too: give each its own"
                     );
                     return Err(self
                         .file
@@ -159,22 +241,30 @@ impl Project {
             {
                 return Err(self.file.invalid(
                     &["services", &service.name, "depends_on"],
-                    format!("there is no service `{name}`"),
+                    format!(
+                        "there is no service {}",
+                        self.file.conceal(&format!("`{name}`"))
+                    ),
                 ));
             }
             service
                 .depends_on
                 .retain(|(name, _)| running.contains(name));
+            let mut seen = BTreeSet::new();
+            service
+                .depends_on
+                .retain(|(name, condition)| seen.insert((name.clone(), *condition as u8)));
         }
         let mut waiting = Vec::from_iter(&self.services);
-        let waits = |service: &Service, all: &[&Service]| {
+        let mut started = BTreeSet::<&String>::new();
+        while let Some(place) = waiting.iter().position(|service| {
             service
                 .depends_on
                 .iter()
-                .any(|(name, _)| all.iter().any(|other| other.name == *name))
-        };
-        while let Some(place) = waiting.iter().position(|service| !waits(service, &waiting)) {
-            waiting.remove(place);
+                .rev()
+                .all(|(name, _)| started.contains(name))
+        }) {
+            started.insert(&waiting.remove(place).name);
         }
         let help = "these services wait for each other: let one of them start at once";
         waiting.first().map_or(Ok(()), |service| {

@@ -7,7 +7,8 @@ use netsplit_testbed::scenario::ScenarioError;
 use serde::de::DeserializeOwned;
 use serde_norway::Value;
 
-use super::file::{File, read_text, read_variables, text_of};
+use super::budget::size_of_value;
+use super::file::{File, read_variables, text_of};
 use super::inputs::InputKind;
 use crate::container::health::{HealthSettings, nanoseconds};
 use crate::container::service::{Condition, Mount, Restart, Service, signal_number};
@@ -21,6 +22,7 @@ const PASSED_OVER: &str = "annotations attach blkio_config cap_add cap_drop cgro
     tty ulimits userns_mode";
 
 const MOST_REPLICAS: u32 = 250;
+const MOST_MOUNTS: usize = 256;
 
 /// Whether a key of a service has no effect on a run.
 pub(super) fn is_passed_over(key: &str) -> bool {
@@ -51,6 +53,7 @@ pub(super) fn read(file: &File, project: &str, name: &str) -> Result<Service, Sc
         ..Service::default()
     };
     let keys = file.service(name)?;
+    let size: usize = keys.values().map(size_of_value).sum();
     let mut keys = Vec::from_iter(keys.iter().filter(|(_, value)| !value.is_null()));
     // `environment` overrides `env_file`, wherever it stands.
     keys.sort_by_key(|(key, _)| *key != "env_file");
@@ -64,6 +67,11 @@ pub(super) fn read(file: &File, project: &str, name: &str) -> Result<Service, Sc
         }
         .read(&mut service)?;
     }
+    let variables = service
+        .environment
+        .iter()
+        .map(|(name, value)| name.len() + value.len());
+    file.spend((size + variables.sum::<usize>()) * service.replicas as usize)?;
     if service.image.is_empty() {
         let help = "give it an `image`, or a `build`";
         service
@@ -105,7 +113,7 @@ impl Reader<'_> {
             "extra_hosts" => self.read_extra_hosts(service),
             "volumes" | "tmpfs" | "secrets" | "configs" => {
                 for item in listed(value) {
-                    service.mounts.push(self.mount(item)?);
+                    self.add_mount(item, service)?;
                 }
             }
             "depends_on" => service.depends_on.extend(self.dependencies()?),
@@ -185,14 +193,18 @@ impl Reader<'_> {
                 .folder
                 .join(self.text(item.get("path").unwrap_or(item))?);
             if path.exists() || item["required"] != false {
-                let source = read_text(&path, |why| self.invalid(why))?;
+                let source = self.file.read_named(&path, |why| self.invalid(why))?;
                 self.file.note_file(InputKind::EnvFile, &source);
+                let lookup = |name: &str| self.file.variable(name);
                 read_variables(
                     &source,
-                    &|name| self.file.variable(name),
+                    (&lookup, &self.file.used),
                     &mut service.environment,
                 )?;
             }
+        }
+        for (name, value) in &service.environment {
+            self.file.used.values.add(name, value);
         }
         Ok(())
     }
@@ -216,6 +228,7 @@ impl Reader<'_> {
             };
         for (name, value) in pairs {
             let value = value.or_else(|| self.file.variable(&name));
+            self.file.spend(value.as_ref().map_or(0, String::len))?;
             service.environment.extend(value.map(|value| (name, value)));
         }
         Ok(())
@@ -263,6 +276,35 @@ impl Reader<'_> {
         );
     }
 
+    /// Adds a mount in place of an earlier one at its target, as `extends` needs it.
+    fn add_mount(&self, item: &Value, service: &mut Service) -> Result<(), ScenarioError> {
+        let (key, mount) = (self.path[2], self.mount(item)?);
+        if service.mounts.len() >= MOST_MOUNTS {
+            return Err(self.invalid(format!("a service can have {MOST_MOUNTS} mounts")));
+        }
+        let options = item.as_str().and_then(|text| text.splitn(3, ':').nth(2));
+        let is_read_only = ["secrets", "configs"].contains(&key)
+            || item["read_only"] == true
+            || options.is_some_and(|options| options.split(',').any(|option| option == "ro"));
+        // The usual way to a volume in memory that has a name.
+        let volume = item.as_str().and_then(|text| text.split(':').next());
+        let volume =
+            &self.file.top["volumes"][volume.or(item["source"].as_str()).unwrap_or_default()];
+        let is_tmpfs = key == "tmpfs"
+            || item["type"] == "tmpfs"
+            || mount.volume.is_some() && volume["driver_opts"]["type"] == "tmpfs";
+        service.mounts.retain(|other| other.target != mount.target);
+        for (targets, is_one) in [
+            (&mut service.tmpfs, is_tmpfs),
+            (&mut service.read_only, is_read_only),
+        ] {
+            targets.retain(|target| *target != mount.target);
+            targets.extend(is_one.then(|| mount.target.clone()));
+        }
+        service.mounts.push(mount);
+        Ok(())
+    }
+
     fn mount(&self, item: &Value) -> Result<Mount, ScenarioError> {
         let (source, target, is_file) = match self.path[2] {
             "tmpfs" => (
@@ -294,8 +336,9 @@ impl Reader<'_> {
                 let name = self.text(item.get("source").unwrap_or(item))?;
                 let file = self.file.top[kind][&name]["file"].as_str();
                 let file = file.ok_or_else(|| {
+                    let name = self.file.conceal(&format!("`{name}`"));
                     self.file
-                        .refuse(&self.path, format!("give `{name}` a `file` under `{kind}`"))
+                        .refuse(&self.path, format!("give {name} a `file` under `{kind}`"))
                 })?;
                 let folder = PathBuf::from(if kind == "secrets" {
                     "/run/secrets"

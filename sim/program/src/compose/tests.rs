@@ -138,3 +138,96 @@ fn inputs_name_what_has_changed_and_nothing_else() {
         assert_eq!(names.join(", "), expected);
     }
 }
+
+#[test]
+fn mounts_in_memory_and_those_of_two_nodes_are_known() {
+    let text = "volumes: {fast: {driver_opts: {type: tmpfs}}}\nservices:\n  \
+        a: {image: x, tmpfs: ['/run:size=1m'], volumes: [{type: tmpfs, target: /t}, 'fast:/f', /v, './s:/s', './own:/own']}\n  \
+        b: {image: x, volumes: ['./s/part:/p', './r:/r:ro']}\n  c: {image: x, scale: 2, volumes: ['./r:/r']}";
+    let project = read(text).unwrap();
+    assert_eq!(
+        project.services[0].tmpfs,
+        ["/run", "/t", "/f"].map(Path::new)
+    );
+    let shared = project.services.iter().flat_map(|service| &service.shared);
+    assert_eq!(
+        Vec::from_iter(shared.map(|it| format!(
+            "{} {}: {}",
+            it.target.display(),
+            it.part.display(),
+            it.name
+        ))),
+        [
+            "/s part: `./s`, which `b` has too",
+            "/p : `./s/part`, which `a` has too",
+            "/r : `./r`, which `b` has too"
+        ]
+    );
+}
+
+/// The whole text of the error for a compose file and its `.env`.
+fn refusal(compose: &str, variables: &str) -> String {
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join("compose.yaml"), compose).unwrap();
+    fs::write(folder.path().join(".env"), variables).unwrap();
+    let project = Project::read(&folder.path().join("compose.yaml"), |why| panic!("{why}"));
+    let error = project
+        .and_then(|project| project.image(&project.services[0]))
+        .err();
+    netsplit_format::diagnostic::plain(&error.unwrap())
+}
+
+#[test]
+fn error_shows_no_value_of_a_variable() {
+    for (key, variables, expected) in [
+        (
+            "user: a",
+            "A=hunter2\nPASSWORD=hunter2${x",
+            "2 | PASSWORD=...",
+        ),
+        ("user: a", "PASSWORD=${hunter2!}", "PASSWORD=..."),
+        ("user: a", "PASSWORD=${hunter2?hunter2}", "PASSWORD=..."),
+        ("user: a", "PASSWORD='hunter2", "close the quote"),
+        ("user: a", "hunter2 and more", "1 | ..."),
+        ("env_file: $A", "A=hunter2", "${A}"),
+        ("depends_on: [$A]", "A=hunter2", "no service `${A}`"),
+        ("extends: $A", "A=hunter2", "`services.${A}`"),
+        ("secrets: [$A]", "A=hunter2", "give `${A}` a `file`"),
+        ("scale: 2\n    volumes: ['$A:/a']", "A=hunter2", "${A}` too"),
+        ("user: a", "IMAGE=./.env", "the image `${IMAGE}`"),
+    ] {
+        let compose = format!("services:\n  a:\n    image: ${{IMAGE:-x}}\n    {key}\n");
+        let text = refusal(&compose, variables);
+        assert!(
+            text.contains(expected) && !text.contains("hunter2"),
+            "{text}"
+        );
+    }
+}
+
+#[test]
+fn small_input_that_grows_without_bounds_is_refused() {
+    let service = "services: {a: {image: x}}\n";
+    let doubling = String::from_iter((0..40).map(|it| format!("A{}=xx$A{it}$A{it}\n", it + 1)));
+    let aliases = format!(
+        "x-0: &a {}\nx-1: &b [{}]\nx-2: [{}]\n",
+        "x".repeat(100_000),
+        "*a,".repeat(300),
+        "*b,".repeat(100)
+    );
+    let nested = |open: &str, close: &str, count| {
+        format!("x-0: {}{}\n", open.repeat(count), close.repeat(count))
+    };
+    let many = String::from_iter((0..600).map(|it| format!("  s{it}: {{image: x}}\n")));
+    for (compose, variables, expected) in [
+        (aliases + service, "", "more than 64 MiB"),
+        (service.to_owned(), &*doubling, "more than 64 MiB"),
+        (nested("[", "]", 100_000), "", "opening brackets"),
+        (nested("[']',", "]", 9000), "", "nested more than 64 deep"),
+        (nested("${A:-", "}", 9000), "", "nest at most 64"),
+        (format!("services:\n{many}"), "", "500 containers"),
+    ] {
+        let text = refusal(&compose, variables);
+        assert!(text.contains(expected), "{expected}: {text}");
+    }
+}

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 use std::fs::File;
-use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom};
+use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom, Write};
 use std::ops::Range;
 use std::path::{Component, Path, PathBuf};
 
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
+use super::cache;
 use super::layers::MOST_BYTES;
 
 /// No manifest or configuration is longer.
@@ -19,6 +20,13 @@ const NAME_ANNOTATIONS: [&str; 2] = [
     "io.containerd.image.name",
     "org.opencontainers.image.ref.name",
 ];
+
+/// The files of which an archive has one if it holds images.
+const LISTS: [&str; 2] = ["manifest.json", "index.json"];
+/// The ends of the names of archives. Other files are known by their first bytes.
+const ENDINGS: [&str; 4] = [".tar", ".tgz", ".tar.gz", ".tar.zst"];
+const BLOCK_BYTES: u64 = 512;
+const CUT_SHORT: &str = "the archive is damaged: it is cut short";
 
 pub(super) enum Archive {
     Folder(PathBuf),
@@ -84,7 +92,68 @@ fn inside(path: &Path) -> PathBuf {
     })
 }
 
+fn damaged(error: io::Error) -> io::Error {
+    io::Error::other(format!(
+        "the archive is damaged: {}",
+        crate::text::printable(error.to_string(), 200)
+    ))
+}
+
+/// The bytes of a compressed archive in a temporary file, in which its parts can be read in any order.
+fn temporary_copy(stream: impl Read) -> io::Result<File> {
+    let refused = |error: io::Error| {
+        let state = if cache::is_full(&error) {
+            "is full"
+        } else {
+            "cannot be written"
+        };
+        let folder = tempfile::env::temp_dir();
+        cache::at(
+            format!("the temporary directory {} {state}", folder.display()),
+            &error,
+        )
+    };
+    let mut stream = BufReader::with_capacity(1 << 16, stream.take(MOST_BYTES));
+    let mut file = tempfile::tempfile().map_err(refused)?;
+    while let bytes @ [_, ..] = stream.fill_buf().map_err(damaged)? {
+        file.write_all(bytes).map_err(refused)?;
+        let length = bytes.len();
+        stream.consume(length);
+    }
+    file.rewind().and(Ok(file))
+}
+
 impl Archive {
+    /// Whether a file or a folder is meant to be an archive or a layout, be it damaged or not.
+    pub(super) fn is_at(path: &Path) -> bool {
+        let name = path.file_name().unwrap_or_default().to_string_lossy();
+        if path.is_dir() {
+            return Archive::is_in(path);
+        }
+        // macOS keeps the attributes of a file beside it, under such a name.
+        if ENDINGS.iter().any(|ending| name.ends_with(ending)) && !name.starts_with("._") {
+            return true;
+        }
+        let (file, mut head) = (
+            path.is_file().then(|| File::open(path).ok()).flatten(),
+            Vec::new(),
+        );
+        if let Some((stream, _)) = file.and_then(|file| decompressed(file).ok()) {
+            let _ = stream.take(BLOCK_BYTES).read_to_end(&mut head);
+        }
+        head.get(257..262) == Some(b"ustar")
+    }
+
+    /// Whether it has a list of images. An archive of other files has none.
+    pub(super) fn has_images(&self) -> bool {
+        match self {
+            Archive::Folder(_) => true,
+            Archive::Tar(_, places) => LISTS
+                .iter()
+                .any(|name| places.contains_key(Path::new(name))),
+        }
+    }
+
     /// Whether a folder has the parts of images, and is no root itself.
     pub(super) fn is_in(folder: &Path) -> bool {
         ["oci-layout", "manifest.json"]
@@ -97,25 +166,30 @@ impl Archive {
             return Ok(Archive::Folder(path.to_owned()));
         }
         let mut file = File::open(path)?;
-        if let (stream, true) = decompressed(File::open(path)?)? {
-            file = tempfile::tempfile()?;
-            io::copy(&mut stream.take(MOST_BYTES), &mut file)?;
-            file.rewind()?;
+        if let (stream, true) = decompressed(File::open(path)?).map_err(damaged)? {
+            file = temporary_copy(stream)?;
         }
-        let (mut places, mut links) = (BTreeMap::new(), Vec::new());
+        let (mut places, mut links, mut end) = (BTreeMap::new(), Vec::new(), 0);
         for entry in tar::Archive::new(&file).entries_with_seek()? {
-            let entry = entry?;
+            let entry = entry.map_err(damaged)?;
             let (path, start) = (inside(&entry.path()?), entry.raw_file_position());
+            end = start.saturating_add(entry.size());
             match entry.link_name()? {
                 // Older releases of Docker store a layer once, and link to it.
                 Some(target) => links.push((inside(&path.with_file_name(&*target)), path)),
-                None => drop(places.insert(path, start..start.saturating_add(entry.size()))),
+                None => drop(places.insert(path, start..end)),
             }
         }
         for (target, path) in links {
             places.extend(places.get(&target).cloned().map(|place| (path, place)));
         }
-        Ok(Archive::Tar(file, places))
+        // Some tools leave out the zeros behind the last file. Without them and without a list, it has ended between two files.
+        let length = file.metadata()?.len();
+        let archive = Archive::Tar(file, places);
+        match length.checked_sub(end) {
+            Some(rest) if rest >= BLOCK_BYTES || archive.has_images() => Ok(archive),
+            _ => Err(io::Error::other(CUT_SHORT)),
+        }
     }
 
     /// One of its files. Read it to its end before you ask for another.
@@ -144,7 +218,7 @@ impl Archive {
 
     fn json<T: DeserializeOwned>(&self, name: &str) -> io::Result<T> {
         serde_json::from_slice(&self.small_part(name)?)
-            .map_err(|error| io::Error::other(format!("`{name}`: {error}")))
+            .map_err(|error| io::Error::other(format!("`{name}` is damaged: {error}")))
     }
 
     /// Its images.

@@ -12,8 +12,10 @@ use serde::Deserialize;
 use sha2::{Digest, Sha256};
 
 use super::archive::{Archive, Listed};
+use super::cache::{self, Draft};
 use super::health::HealthSettings;
 use super::layers::{Unpacker, hex};
+use crate::text::printable;
 
 /// The folder beside a scenario that has archives and layouts, and the variable that names further ones.
 const FOLDER: &str = "images";
@@ -70,6 +72,8 @@ pub(crate) enum Lack {
     Missing,
     /// What is wrong with it.
     Invalid(String),
+    /// Which folder has no room for it.
+    NoRoom(String),
 }
 
 impl Lack {
@@ -83,6 +87,10 @@ impl Lack {
             Lack::Missing => (
                 format!("the image `{name}` is missing"),
                 format!("run `{command}`; or put its archive or layout into `{FOLDER}/` beside this file, or into a folder of ${VARIABLE}"),
+            ),
+            Lack::NoRoom(why) => (
+                format!("the image `{name}` cannot be unpacked: {why}"),
+                "make room there, or name another folder: XDG_CACHE_HOME has the cache, and TMPDIR the temporary files".to_owned(),
             ),
             Lack::Invalid(why) => (
                 format!("the image `{name}` cannot be used: {why}"),
@@ -100,23 +108,30 @@ fn short_name(name: &str) -> &str {
     name.trim_end_matches(":latest")
 }
 
-fn cache() -> io::Result<PathBuf> {
-    let named = env::var_os("XDG_CACHE_HOME")
-        .map(PathBuf::from)
-        .filter(|folder| folder.is_absolute());
-    let folder = named
-        .or_else(|| Some(env::home_dir()?.join(".cache")))
-        .unwrap_or_default()
-        .join("netsplit/images");
-    let refused = |error| {
-        io::Error::other(format!(
-            "{} cannot be made: {error}; set XDG_CACHE_HOME",
-            folder.display()
-        ))
+/// The error of a full cache says which folder that is.
+fn in_cache(cache: &Path, error: io::Error) -> io::Error {
+    match cache::is_full(&error) {
+        true => io::Error::new(
+            error.kind(),
+            format!("the cache {} is full", cache.display()),
+        ),
+        false => error,
+    }
+}
+
+/// The image of this name in a file or a folder, if that is an archive or a layout and has one. Other files may lie beside those.
+fn listed_in(path: &Path, name: &str) -> io::Result<Option<(Archive, Listed)>> {
+    if !Archive::is_at(path) {
+        return Ok(None);
+    }
+    let archive = Archive::open(path)?;
+    let has_name = |image: &Listed| {
+        let mut tags = image.repo_tags.iter().flatten();
+        tags.any(|tag| short_name(tag) == short_name(name))
     };
-    fs::create_dir_all(&folder)
-        .and_then(|()| folder.canonicalize())
-        .map_err(refused)
+    let listed = archive.has_images().then(|| archive.list()).transpose()?;
+    let listed = listed.into_iter().flatten().find(has_name);
+    Ok(listed.map(|listed| (archive, listed)))
 }
 
 impl Image {
@@ -126,7 +141,10 @@ impl Image {
         let known = &mut *KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
         if !known.contains_key(&key) {
             let found =
-                Image::search(name, folder).map_err(|error| Lack::Invalid(error.to_string()))?;
+                Image::search(name, folder).map_err(|error| match cache::is_full(&error) {
+                    true => Lack::NoRoom(error.to_string()),
+                    false => Lack::Invalid(error.to_string()),
+                })?;
             known.insert(key.clone(), Arc::new(found.ok_or(Lack::Missing)?));
         }
         Ok(known[&key].clone())
@@ -153,17 +171,11 @@ impl Image {
                     .map(|entry| entry.path()),
             );
             paths.sort();
-            // Other files may lie there too.
-            for archive in paths.iter().filter_map(|path| Archive::open(path).ok()) {
-                let has_name = |image: &Listed| {
-                    image
-                        .repo_tags
-                        .iter()
-                        .flatten()
-                        .any(|tag| short_name(tag) == short_name(name))
-                };
-                if let Some(listed) = archive.list().into_iter().flatten().find(has_name) {
-                    return Image::unpack(&archive, &listed).map(Some);
+            // An archive that cannot be read may be the one, so no other takes its place.
+            for path in paths {
+                let named = |error| cache::at(path.display(), &error);
+                if let Some((archive, listed)) = listed_in(&path, name).map_err(named)? {
+                    return Image::unpack(&archive, &listed).map(Some).map_err(named);
                 }
             }
         }
@@ -224,30 +236,44 @@ impl Image {
         else {
             return Ok(None);
         };
-        let note = cache()?
+        let note = cache::folder()?
             .join(hex(Sha256::new_with_prefix(id)))
             .with_extension("id");
         if let Ok(image) = fs::read_to_string(&note).and_then(Image::cached) {
             return Ok(Some(image));
         }
-        let saved = tempfile::NamedTempFile::new_in(cache()?)?;
+        let cache = cache::folder()?;
+        let draft = Draft::new(&cache).map_err(|error| in_cache(&cache, error))?;
+        let saved = draft.path().join("saved.tar");
         let output = Command::new(engine)
             .args(["save", "--", name])
-            .stdout(saved.reopen()?)
+            .stdout(fs::File::create(&saved).map_err(|error| in_cache(&cache, error))?)
             .output()?;
         if !output.status.success() {
             return Err(io::Error::other(format!(
-                "`{engine} save` has failed: {}",
+                "`{engine} save` into the cache {} has failed: {}",
+                cache.display(),
                 String::from_utf8_lossy(&output.stderr).trim()
             )));
         }
-        let image = Image::at(saved.path())?;
-        fs::write(note, &image.digest).and(Ok(Some(image)))
+        let image = Image::at(&saved)?;
+        fs::write(note, &image.digest).map_err(|error| in_cache(&cache, error))?;
+        Ok(Some(image))
     }
 
     fn cached(digest: String) -> io::Result<Image> {
-        let folder = cache()?.join(&digest);
-        let file: ConfigFile = serde_json::from_slice(&fs::read(folder.join("config.json"))?)?;
+        let folder = cache::folder()?.join(&digest);
+        let read = || {
+            io::Result::Ok(serde_json::from_slice(&fs::read(
+                folder.join("config.json"),
+            )?)?)
+        };
+        let file: ConfigFile = read().map_err(|error| {
+            cache::at(
+                format!("its copy {} is damaged, so delete that", folder.display()),
+                &error,
+            )
+        })?;
         Ok(Image {
             folder: folder.join("root"),
             digest,
@@ -260,7 +286,9 @@ impl Image {
         let bytes = archive.small_part(&listed.config)?;
         let (digest, file) = (
             hex(Sha256::new_with_prefix(&bytes)),
-            serde_json::from_slice::<ConfigFile>(&bytes)?,
+            serde_json::from_slice::<ConfigFile>(&bytes).map_err(|error| {
+                io::Error::other(format!("its configuration is damaged: {error}"))
+            })?,
         );
         if file.architecture != "amd64" {
             return Err(io::Error::other(format!(
@@ -268,22 +296,34 @@ impl Image {
                 file.architecture
             )));
         }
-        let place = cache()?.join(&digest);
-        if !place.exists() {
-            let draft = tempfile::tempdir_in(cache()?)?;
+        let cache = cache::folder()?;
+        let place = cache.join(&digest);
+        let unpack = || {
+            let draft = Draft::new(&cache)?;
             fs::create_dir(draft.path().join("root"))?;
             let mut unpacker = Unpacker::new(draft.path().join("root"))?;
-            let digests = listed
-                .layers
-                .iter()
-                .map(|layer| unpacker.apply(archive.part(layer)?));
+            let digests = listed.layers.iter().map(|layer| {
+                let applied = unpacker.apply(archive.part(layer)?);
+                applied.map_err(|error| {
+                    cache::at(
+                        format!(
+                            "the layer `{}` is damaged or refused",
+                            printable(layer, 100)
+                        ),
+                        &error,
+                    )
+                })
+            });
             if digests.collect::<io::Result<Vec<_>>>()? != file.rootfs.diff_ids {
                 return Err(io::Error::other(
                     "its layers do not have the digests that it names, so it is damaged",
                 ));
             }
-            fs::write(draft.path().join("config.json"), bytes)?;
-            fs::rename(draft.path(), &place).or_else(|error| place.exists().ok_or(error))?;
+            fs::write(draft.path().join("config.json"), &bytes)?;
+            fs::rename(draft.path(), &place).or_else(|error| place.exists().ok_or(error))
+        };
+        if !place.exists() {
+            unpack().map_err(|error| in_cache(&cache, error))?;
         }
         Image::cached(digest)
     }

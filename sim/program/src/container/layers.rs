@@ -3,6 +3,7 @@
 //! The folder of each entry is resolved as a guest would, and what has its name is removed first. So no link that an earlier entry has
 //! made can lead a write out of the root.
 
+use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::fs;
 use std::io::{self, Read};
@@ -13,11 +14,18 @@ use sha2::{Digest, Sha256};
 use tar::{Entry, EntryType};
 
 use super::archive::decompressed;
-use super::resolve;
+use super::sparse::Sparse;
+use super::{LONGEST_PATH, cache, resolve};
+use crate::text::printable;
 
 /// The limits of all layers of an image together.
 pub(super) const MOST_BYTES: u64 = 16 << 30;
 const MOST_ENTRIES: u64 = 2_000_000;
+
+/// The work for an entry grows with the square of its depth.
+const DEEPEST_PATH: usize = 128;
+/// The headers of one entry, with its long names and attributes. They are held in memory.
+const LONGEST_HEADERS: u64 = 16 << 20;
 
 const WHITEOUT: &str = ".wh.";
 const OPAQUE: &str = ".wh..wh..opq";
@@ -40,6 +48,33 @@ impl<R: Read> Read for Hashed<R> {
         self.1.update(&buffer[..length]);
         Ok(length)
     }
+}
+
+/// A stream that fails when more is read than its owner has allowed.
+struct Rationed<'a, R>(R, &'a Cell<u64>);
+
+impl<R: Read> Read for Rationed<'_, R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let length = self.0.read(buffer)?;
+        let rest = self.1.get().checked_sub(length as u64);
+        let too_long = || {
+            io::Error::other(format!(
+                "the headers of a file have more than {} MiB",
+                LONGEST_HEADERS >> 20
+            ))
+        };
+        self.1.set(rest.ok_or_else(too_long)?);
+        Ok(length)
+    }
+}
+
+fn check_depth(path: &Path) -> io::Result<()> {
+    let fits = path.as_os_str().len() <= LONGEST_PATH && path.iter().count() <= DEEPEST_PATH;
+    fits.ok_or_else(|| {
+        io::Error::other(format!(
+            "this path has more than {DEEPEST_PATH} folders or {LONGEST_PATH} bytes"
+        ))
+    })
 }
 
 fn remove(real: &Path) -> io::Result<()> {
@@ -69,12 +104,8 @@ pub(super) struct Unpacker {
 impl Unpacker {
     pub(super) fn new(folder: PathBuf) -> io::Result<Unpacker> {
         permit(&folder, 0o755)?;
-        let root = Root {
-            folder,
-            mounts: Vec::new(),
-        };
         Ok(Unpacker {
-            root,
+            root: Root::new(folder),
             bytes: 0,
             entries: 0,
             made: BTreeSet::new(),
@@ -85,34 +116,60 @@ impl Unpacker {
     pub(super) fn apply(&mut self, layer: impl Read) -> io::Result<String> {
         let stream = Hashed(decompressed(layer)?.0.take(MOST_BYTES), Sha256::new());
         // Some tools leave out the zeros behind the last file. A layer that lacks more has another digest.
-        let mut archive = tar::Archive::new(stream.chain(&[0; 3 * 512][..]));
+        let ration = Cell::new(LONGEST_HEADERS);
+        let mut archive = tar::Archive::new(Rationed(stream.chain(&[0; 3 * 512][..]), &ration));
         self.made.clear();
         for entry in archive.entries()? {
             let mut entry = entry?;
-            (self.bytes, self.entries) =
-                (self.bytes.saturating_add(entry.size()), self.entries + 1);
-            if self.bytes > MOST_BYTES || self.entries > MOST_ENTRIES {
-                let limits = format!("{} GiB or {MOST_ENTRIES} files", MOST_BYTES >> 30);
-                return Err(io::Error::other(format!(
-                    "its layers have more than {limits}"
-                )));
-            }
-            let path = entry.path()?.into_owned();
-            let named = |error| io::Error::other(format!("`{}`: {error}", path.display()));
-            self.unpack(&path, &mut entry).map_err(named)?;
+            ration.set(u64::MAX);
+            let mut path = entry.path()?.into_owned();
+            let result = Sparse::of(&mut entry).and_then(|mut sparse| {
+                path = sparse
+                    .as_mut()
+                    .and_then(|sparse| sparse.path.take())
+                    .unwrap_or(path.clone());
+                self.count(
+                    entry
+                        .size()
+                        .max(sparse.as_ref().map_or(0, |sparse| sparse.size)),
+                )?;
+                self.unpack(&path, &mut entry, sparse)
+            });
+            let shown = || format!("`{}`", printable(path.as_os_str().as_encoded_bytes(), 100));
+            result.map_err(|error| cache::at(shown(), &error))?;
+            io::copy(&mut entry, &mut io::sink())?;
+            ration.set(LONGEST_HEADERS);
         }
-        let (mut rest, _) = archive.into_inner().into_inner();
+        let (mut rest, _) = archive.into_inner().0.into_inner();
         io::copy(&mut rest, &mut io::sink())?;
         Ok(format!("sha256:{}", hex(rest.1)))
     }
 
+    /// Counts an entry of this size.
+    fn count(&mut self, bytes: u64) -> io::Result<()> {
+        (self.bytes, self.entries) = (self.bytes.saturating_add(bytes), self.entries + 1);
+        (self.bytes <= MOST_BYTES && self.entries <= MOST_ENTRIES).ok_or_else(|| {
+            let limits = format!("{} GiB or {MOST_ENTRIES} files", MOST_BYTES >> 30);
+            io::Error::other(format!("the layers have more than {limits}"))
+        })
+    }
+
     /// The path in the guest. A link at its end stays.
     fn place(&self, path: &Path) -> io::Result<Option<PathBuf>> {
-        let place = |(folder, name)| Ok(resolve(&self.root, folder)?.join(name));
+        check_depth(path)?;
+        let place = |(folder, name)| {
+            let place = resolve(&self.root, folder)?.join(name);
+            check_depth(&place).and(Ok(place))
+        };
         path.parent().zip(path.file_name()).map(place).transpose()
     }
 
-    fn unpack(&mut self, path: &Path, entry: &mut Entry<'_, impl Read>) -> io::Result<()> {
+    fn unpack(
+        &mut self,
+        path: &Path,
+        entry: &mut Entry<'_, impl Read>,
+        sparse: Option<Sparse>,
+    ) -> io::Result<()> {
         let Some(path) = self.place(path)? else {
             return Ok(());
         };
@@ -152,7 +209,10 @@ impl Unpacker {
             }
             EntryType::Symlink => drop(entry.unpack(&real)?),
             EntryType::Regular | EntryType::Continuous | EntryType::GNUSparse => {
-                entry.unpack(&real)?;
+                match sparse {
+                    Some(sparse) => sparse.unpack(entry, &real)?,
+                    None => drop(entry.unpack(&real)?),
+                }
                 permit(&real, mode | 0o600)?;
             }
             // A guest has the supervisor's devices.
@@ -275,6 +335,65 @@ mod tests {
                 "outside=kept root/c=1 root/usr/bin/a=1 root/usr/bin/b=2".into(),
                 true
             )
+        );
+    }
+
+    #[test]
+    fn sparse_file_of_each_pax_form_has_its_name_and_its_holes() {
+        let in_data = format!("{:\0<512}abc", "2\n1\n2\n5\n1\n");
+        for (keys, data, expected) in [
+            (
+                "size=7 offset=1 numbytes=2 offset=5 numbytes=1",
+                "abc",
+                Some("made_up"),
+            ),
+            ("size=7 name=hole map=1,2,5,1", "abc", Some("hole")),
+            (
+                "major=1 minor=0 name=hole realsize=7",
+                &in_data,
+                Some("hole"),
+            ),
+            ("size=7 map=1,2,5,3", "abcde", None),
+            ("size=7 map=1,2,5,1", "ab", None),
+            ("major=2 realsize=7", "abc", None),
+        ] {
+            let keys = keys.split(' ').map(|pair| pair.split_once('=').unwrap());
+            let keys =
+                Vec::from_iter(keys.map(|(key, value)| (format!("GNU.sparse.{key}"), value)));
+            let mut builder = tar::Builder::new(Vec::new());
+            builder
+                .append_pax_extensions(keys.iter().map(|(key, value)| (&**key, value.as_bytes())))
+                .unwrap();
+            let mut header = tar::Header::new_ustar();
+            header.set_size(data.len() as u64);
+            header.set_mode(0o644);
+            header.set_mtime(1);
+            builder
+                .append_data(&mut header, "made_up", data.as_bytes())
+                .unwrap();
+            let root = tempfile::tempdir().unwrap();
+            let applied = Unpacker::new(root.path().into())
+                .unwrap()
+                .apply(&builder.into_inner().unwrap()[..]);
+            assert_eq!(applied.is_ok(), expected.is_some(), "{keys:?}");
+            if let Some(name) = expected {
+                assert_eq!(fs::read(root.path().join(name)).unwrap(), b"\0ab\0\0c\0");
+            }
+        }
+    }
+
+    #[test]
+    fn path_that_is_too_deep_is_refused_also_through_links() {
+        let deep = "d/".repeat(45);
+        let links = [
+            format!("a->{deep}"),
+            format!("a/b->{deep}"),
+            format!("a/b/c->{deep}"),
+        ];
+        let entries = [&*links[0], &links[1], &links[2], "a/b/c/file=1"];
+        assert_eq!(
+            [3, 4].map(|count| unpacked(&[&entries[..count]]).1),
+            [true, false]
         );
     }
 

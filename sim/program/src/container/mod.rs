@@ -4,15 +4,18 @@
 //! |---|---|
 //! | `service` | what a compose file or a class says of a container |
 //! | `image` | from a name to an unpacked image with its configuration |
-//! | `archive`, `layers` | the files of an image, and its layers in the cache |
+//! | `archive`, `layers`, `sparse` | the files of an image, and its layers |
+//! | `cache` | the folder of unpacked images |
 //! | `health` | the times of a health check |
 //! | `users` | the image's users and groups |
 
 mod archive;
+mod cache;
 pub(crate) mod health;
 pub(crate) mod image;
 mod layers;
 pub(crate) mod service;
+mod sparse;
 mod users;
 
 use std::collections::BTreeMap;
@@ -20,7 +23,7 @@ use std::ffi::OsString;
 use std::path::{Component, Path, PathBuf};
 use std::{fs, io};
 
-use netsplit_supervisor::{Directory, Program, Root, RootedCommand, StartError};
+use netsplit_supervisor::{Directory, MountKind, Program, Root, RootedCommand, StartError};
 
 use self::health::HealthTimes;
 use self::image::Image;
@@ -31,6 +34,8 @@ use crate::identity::Identity;
 const USUAL_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 /// As in Linux.
 const MOST_LINKS: u32 = 40;
+const LONGEST_PATH: usize = 4096;
+const SHARED_MEMORY: &str = "/dev/shm";
 
 /// The files of a container, as its node gets them.
 #[derive(Clone, Hash)]
@@ -70,6 +75,11 @@ pub(crate) fn resolve(root: &Root, path: &Path) -> io::Result<PathBuf> {
             continue;
         }
         resolved.push(name);
+        if resolved.as_os_str().len() > LONGEST_PATH {
+            return Err(io::Error::other(format!(
+                "a path has more than {LONGEST_PATH} bytes"
+            )));
+        }
         if let Ok(target) = fs::read_link(root.real_path(&resolved)) {
             links += 1;
             if links > MOST_LINKS {
@@ -96,8 +106,13 @@ fn is_empty(path: &Path) -> bool {
 impl Files {
     /// The files of an image with the mounts of a service.
     pub(crate) fn of(image: &Image, service: &Service) -> io::Result<Files> {
-        let (folder, mounts) = (image.folder.clone(), Vec::new());
-        let (mut root, mut volumes) = (Root { folder, mounts }, Vec::new());
+        let (mut root, mut volumes) = (Root::new(image.folder.clone()), Vec::new());
+        root.kinds.push((SHARED_MEMORY.into(), MountKind::Memory));
+        let mut folders = vec![
+            ("/tmp".into(), 0o1777),
+            (SHARED_MEMORY.into(), 0o1777),
+            ("/etc".into(), 0o755),
+        ];
         let declared = image
             .config
             .volumes
@@ -110,7 +125,26 @@ impl Files {
             .map(|mount| (&*mount.target, mount.source.as_ref()));
         // An outer mount comes before those within it, and one of the service replaces that of the image.
         for (target, source) in BTreeMap::from_iter(declared.chain(mounted)) {
+            let is_tmpfs = service.tmpfs.iter().any(|tmpfs| tmpfs == target);
+            let shared = service
+                .shared
+                .iter()
+                .filter(|shared| shared.target == target);
             let target = resolve(&root, target)?;
+            // The machine's memory is no folder of the user, and a volume there only changes its size.
+            if target == Path::new(SHARED_MEMORY) {
+                continue;
+            }
+            if is_tmpfs && target.parent().is_some() {
+                folders.push((target.clone(), 0o1777));
+                root.kinds.push((target, MountKind::Memory));
+                continue;
+            }
+            root.kinds.push((target.clone(), MountKind::Disk));
+            root.kinds.extend(shared.map(|shared| {
+                let place = target.iter().chain(&shared.part).collect();
+                (place, MountKind::Shared(shared.name.clone()))
+            }));
             match source.filter(|source| !is_empty(source)) {
                 Some(source) => root.mounts.push((target, source.canonicalize()?)),
                 None if source.is_some() || is_empty(&root.real_path(&target)) => {
@@ -119,13 +153,8 @@ impl Files {
                 None => {}
             }
         }
-        let mut folders = vec![
-            ("/tmp".into(), 0o1777),
-            ("/dev/shm".into(), 0o1777),
-            ("/etc".into(), 0o755),
-        ];
         folders.extend(
-            root.mounts
+            root.kinds
                 .iter()
                 .filter_map(|(target, _)| Some((target.parent()?.to_owned(), 0o755))),
         );
@@ -136,6 +165,8 @@ impl Files {
                     .iter()
                     .all(|(target, _)| !target.starts_with(volume))
         });
+        // An outer folder comes first, so that it gets its own mode.
+        folders.sort_by(|one, other| one.0.cmp(&other.0));
         Ok(Files {
             root,
             volumes,

@@ -27,6 +27,11 @@ pub(crate) struct Service {
     /// Further names with their addresses.
     pub(crate) extra_hosts: Vec<(String, Ipv4Addr)>,
     pub(crate) mounts: Vec<Mount>,
+    /// The targets of those that are a `tmpfs`, and of those that it may only read.
+    pub(crate) tmpfs: Vec<PathBuf>,
+    pub(crate) read_only: Vec<PathBuf>,
+    /// The parts of its other bind mounts that another node has too.
+    pub(crate) shared: Vec<Shared>,
     /// The services for which its first start waits.
     pub(crate) depends_on: Vec<(String, Condition)>,
     /// As an image has it: `CMD`, `CMD-SHELL` or `NONE`, and then the words.
@@ -44,6 +49,16 @@ pub(crate) struct Mount {
     pub(crate) source: Option<PathBuf>,
     /// The name of a volume, if it has one.
     pub(crate) volume: Option<String>,
+}
+
+/// A part of a bind mount that two nodes have. Under Docker each would see what the other writes there.
+#[derive(Clone, Debug)]
+pub(crate) struct Shared {
+    pub(crate) target: PathBuf,
+    /// The path below that, which is empty for the whole mount.
+    pub(crate) part: PathBuf,
+    /// Its source and the other service, for a message.
+    pub(crate) name: String,
 }
 
 /// What a service waits for.

@@ -86,6 +86,8 @@ pub(crate) struct Storage {
     syncing: Option<VecDeque<(FlushId, String)>>,
     /// The files of its installation, as they were written.
     files: Vec<(PathBuf, String)>,
+    /// Whether its server is a container, whose memory file systems are empty at each start.
+    is_of_container: bool,
     /// Whether the commands of `init` have run.
     pub(super) is_installed: bool,
     /// Whether a fault has ever wiped or corrupted it, or left it without what was reported as synced.
@@ -108,6 +110,7 @@ impl Storage {
             seen: Host::default(),
             flushes: VecDeque::new(),
             files: Vec::new(),
+            is_of_container: false,
             is_installed: false,
             is_damaged: false,
             damaged_exits: 0,
@@ -132,6 +135,9 @@ impl Storage {
         } else if host.power_losses > seen.power_losses {
             self.flushes.clear();
             (self.node).change_files(draws.next_draw().bits(), |it, seed| it.lose_power(*seed))?;
+        } else if self.is_of_container {
+            self.node
+                .change_files((), |directory, ()| directory.empty_memory())?;
         }
         self.tell();
         Ok(())
@@ -169,6 +175,7 @@ impl Storage {
 
     /// Writes the files of an installation. One whose text is the same as before keeps what the server has made of it.
     pub(super) fn put_files(&mut self, server: &Installation) -> Result<(), String> {
+        self.is_of_container = server.container.is_some();
         if let Some(container) = &server.container {
             // A new disk has no files yet.
             self.node.change_files(

@@ -455,4 +455,5 @@ fn complete(scenario: &Scenario<System>, run: &mut Run, shared: &shared::Run) {
     (shared.reports).qualify(run, trouble, interruption.is_none());
     run.unknown
         .extend(interruption.clone().filter(|_| trouble.is_none()));
+    (shared.system.composed.iter()).for_each(|composed| composed.project.conceal_secrets(run));
 }

@@ -36,6 +36,8 @@ pub(crate) enum Language {
 pub(crate) struct Executable {
     pub(super) invocation: Invocation,
     pub(super) working_directory: PathBuf,
+    /// The folder from which it was found, which has the files of its user.
+    pub(super) origin: PathBuf,
     pub(super) language: Language,
     /// The user and the group of a program in a root.
     pub(super) owner: Option<[u32; 2]>,
@@ -55,6 +57,7 @@ impl Hash for Executable {
         (
             &self.invocation,
             &self.working_directory,
+            &self.origin,
             self.binary_hash,
             self.owner,
         )
@@ -115,6 +118,7 @@ impl Executable {
         environment::pad(&mut invocation);
         Ok(Self {
             invocation,
+            origin: working_directory.clone(),
             working_directory,
             language,
             owner: None,
@@ -148,6 +152,7 @@ impl Executable {
                 environment,
             },
             working_directory: command.working_directory.clone(),
+            origin: PathBuf::new(),
             language: Language::Native,
             owner: Some(command.owner),
             has_shim: false,
@@ -175,6 +180,7 @@ impl Executable {
         Self {
             invocation,
             working_directory: working_directory.to_owned(),
+            origin: self.origin.clone(),
             language: self.language.clone(),
             behind_shim: OnceLock::new(),
             runtime: self.runtime.clone(),

@@ -11,6 +11,7 @@ use nix::errno::Errno;
 use super::clocks::SECOND;
 use super::disk::{Disk, NameChange, Scope};
 use super::failure::{Result, fail};
+use super::mounts::Mounts;
 use crate::{DiskAccess, DiskFault, FileEvent, FileState, Root, SyncId};
 
 /// What a node's files may take in all. Each name counts as [`NAME_BYTES`].
@@ -36,6 +37,7 @@ pub(crate) struct Ledger {
     pub(super) folders: Folders,
     /// What lies below the node's files, if not those of the machine.
     pub(super) root: Option<Arc<Root>>,
+    pub(super) mounts: Mounts,
 }
 
 /// Paths that have been found to be directories, which spares a search of each name in them. The bytes compare faster than paths.
@@ -112,10 +114,16 @@ impl Ledger {
         fail(Errno::ENOSPC)
     }
 
+    /// The disk that a path is on, if it is on one.
+    pub(super) fn disk_of(&mut self, path: &Path) -> Option<&mut Disk> {
+        let is_in_memory = self.is_in_memory(path);
+        self.disk.as_mut().filter(|_| !is_in_memory)
+    }
+
     /// Refuses a change of so many bytes that takes `growth` more space, if there is none or the disk has a fault.
     pub(super) fn admit(&mut self, path: &Path, bytes: u64, growth: u64) -> Result<()> {
         self.check_space(growth)?;
-        match &mut self.disk {
+        match self.disk_of(path) {
             Some(disk) => disk.admit(path, bytes, growth > 0),
             None => Ok(()),
         }
@@ -131,7 +139,8 @@ impl Ledger {
         let before = *self.note(real_inode);
         self.check_space(bytes.end.saturating_sub(before.size))?;
         let mut length = bytes.end - bytes.start;
-        if let Some(disk) = &mut self.disk {
+        self.note_change(path);
+        if let Some(disk) = self.disk_of(path) {
             length = disk.room(before.inode, &bytes);
             disk.admit(path, length, length == 0)?;
             disk.mark_written(before.inode, bytes.start..bytes.start + length);
@@ -154,7 +163,8 @@ impl Ledger {
     ) -> Result<()> {
         let before = *self.note(real_inode);
         self.check_space(size.saturating_sub(before.size))?;
-        if let Some(disk) = &mut self.disk {
+        self.note_change(path);
+        if let Some(disk) = self.disk_of(path) {
             disk.admit(path, 0, false)?;
             disk.mark_resized(before.inode, before.size, size);
             if size != before.size {
@@ -172,7 +182,7 @@ impl Ledger {
         bytes: &Range<u64>,
     ) -> Result<()> {
         let inode = self.note(real_inode).inode;
-        let Some(disk) = &mut self.disk else {
+        let Some(disk) = self.disk_of(path) else {
             return Ok(());
         };
         let is_short = disk.room(inode, bytes) < bytes.end - bytes.start;
@@ -188,7 +198,8 @@ impl Ledger {
         wall_ns: u64,
     ) -> Result<()> {
         let note = *self.note(real_inode);
-        if let Some(disk) = &mut self.disk {
+        self.note_change(path);
+        if let Some(disk) = self.disk_of(path) {
             disk.admit(path, 0, false)?;
             disk.mark_punched(note.inode, bytes);
             disk.tell(|| FileEvent::Punch(path.to_owned(), bytes.clone()));
@@ -254,7 +265,10 @@ impl Ledger {
     }
 
     pub(super) fn record(&mut self, change: NameChange) {
-        if let Some(disk) = &mut self.disk {
+        let (NameChange::Create(path, ..)
+        | NameChange::Remove(path, _)
+        | NameChange::Rename(path, ..)) = &change;
+        if let Some(disk) = self.disk_of(path) {
             disk.record(change);
         }
     }
@@ -262,6 +276,7 @@ impl Ledger {
     /// Goes on after a power loss, with no files yet. Inode numbers are not used again.
     pub(super) fn reboot(&mut self, before: &Self, removed: BTreeSet<PathBuf>) {
         (self.inodes, self.removed) = (before.inodes, removed);
+        self.mounts.clone_from(&before.mounts);
     }
 
     pub(super) fn notes_by_inode(&self) -> BTreeMap<u64, Note> {
@@ -284,7 +299,9 @@ impl Ledger {
 
     /// Forgets all files.
     pub(crate) fn clear(&mut self) {
+        self.mounts.installed.clear();
         *self = Self {
+            mounts: std::mem::take(&mut self.mounts),
             disk: self.disk.as_ref().map(Disk::blank),
             root: self.root.take(),
             ..Self::default()

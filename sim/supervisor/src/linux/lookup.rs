@@ -141,6 +141,7 @@ impl Machine {
                 Some(_) if links == MOST_LINKS => return fail(Errno::ELOOP),
                 Some(target) => {
                     links += 1;
+                    self.follow_machine(&found, &target);
                     current = if target.has_root() {
                         "/".into()
                     } else {
@@ -168,6 +169,24 @@ impl Machine {
             entry: self.entry(&current)?,
             path: current,
         })
+    }
+
+    /// Lets a link of the machine lead into its `/tmp`, as that of a program or of a virtual environment may.
+    fn follow_machine(&self, link: &Found, target: &Path) {
+        let is_of_machine = match &link.entry {
+            Entry::Real(real) => !real.is_own,
+            _ => link.path.starts_with(PROGRAMS),
+        };
+        if is_of_machine && !self.is_rooted {
+            let mut path = link.path.parent().unwrap_or(&link.path).to_owned();
+            for name in target {
+                match name == ".." {
+                    true => drop(path.pop()),
+                    false => path.push(name),
+                }
+            }
+            self.overlay.0.ledger().mounts.scratch.locate(&path);
+        }
     }
 
     pub(super) fn link_target(&self, found: &Found) -> Result<Option<PathBuf>> {
@@ -201,7 +220,8 @@ impl Machine {
             };
             return found.map(Entry::Special).ok_or(Errno::ENOENT.into());
         }
-        let real = self.overlay.find(path);
+        let revealed = || self.reveal(path).then(|| self.overlay.find(path))?;
+        let real = self.overlay.find(path).or_else(revealed);
         if real.is_none() && path == Path::new(HOME) && !self.is_rooted {
             return Ok(Entry::Special(Special::Folder));
         }

@@ -48,6 +48,8 @@ pub(crate) struct Machine {
     pub(super) is_rooted: bool,
     /// What it has written to the files for its assertions and its history.
     pub(super) reports: [Vec<u8>; 2],
+    /// Whether the last line in the first of them has no end yet.
+    pub(super) is_within_sdk_line: bool,
     /// Files that take the place of the machine's.
     pub(super) system_files: BTreeMap<PathBuf, Rc<[u8]>>,
     pub(super) processes: Vec<Process>,
@@ -196,6 +198,7 @@ impl Machine {
             owner,
             is_rooted: executable.owner.is_some(),
             reports: Default::default(),
+            is_within_sdk_line: false,
             system_files: BTreeMap::new(),
             processes: vec![process],
             zombies: Vec::new(),
@@ -235,6 +238,8 @@ impl Machine {
             is_visited: !start.is_plain,
             trace: None,
         };
+        directory.ledger().mounts.shared_changes.clear();
+        machine.lead_to(executable);
         machine.open_stdio()?;
         machine.enter(invocation)?;
         Ok(machine)
@@ -268,6 +273,7 @@ impl Machine {
         (self.next_id, self.current) = (id + 1, (self.processes.len() - 1, 0));
         self.commands.insert(id, None);
         self.process_mut().command = Some(id);
+        self.lead_to(executable);
         self.open(Kind::Device(Device::Null), libc::O_RDONLY)?;
         self.open(Kind::Output(1), libc::O_WRONLY)?;
         self.open(Kind::Output(1), libc::O_WRONLY)?;
@@ -388,7 +394,9 @@ impl Machine {
         (self.segments, self.backings) = Default::default();
         self.objects.sockets.close_all();
         let departures = self.take_departures();
+        let ports = std::mem::take(&mut self.objects.sockets.bound_ports);
         self.objects = Objects::default();
+        self.objects.sockets.bound_ports = ports;
         self.objects.sockets.departures = departures;
         self.outputs.iter_mut().for_each(Output::close);
         NEVER
@@ -467,6 +475,8 @@ impl Machine {
             let limit = format!("{} GiB of files", DISK_BYTES >> 30);
             report.exceeded_limits.insert(limit);
         }
+        (report.shared_changes).clone_from(&self.overlay.0.ledger().mounts.shared_changes);
+        report.ipv6_only_ports = self.objects.sockets.bound_ports.ipv6_only();
         report.code_files.clone_from(&self.code_files.borrow());
         report
     }

@@ -20,6 +20,7 @@ mod lookup;
 mod machine;
 mod mappings;
 mod missing;
+mod mounts;
 mod net;
 mod objects;
 mod outside;
@@ -29,6 +30,8 @@ mod process;
 mod random;
 mod refusals;
 mod schedule;
+mod scratch_folders;
+mod sdk;
 mod shortage;
 mod stdio;
 mod templates;
@@ -45,7 +48,9 @@ pub(crate) use launch::remove_after_exit;
 pub(crate) use ledger::Ledger;
 pub(crate) use machine::Machine;
 pub(crate) use netsplit_raw::{go_home, within};
-pub(crate) use outside::{damage, ensure_folder, lose_power, put_file, put_folder};
+pub(crate) use outside::{
+    damage, empty_memory, ensure_folder, lose_power, persist_all, put_file, put_folder,
+};
 pub(crate) use shortage::memory_bytes;
 
 pub use netsplit_raw::Heap;

@@ -3,6 +3,7 @@
 use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Component, Path, PathBuf};
+use std::sync::Arc;
 
 use nix::errno::Errno;
 
@@ -29,7 +30,10 @@ fn put(overlay: &Overlay, path: &Path, content: &Content, mode: u32) -> Result<(
     overlay.hide(path);
     overlay.create(path, content, mode, 0)?;
     let ledger = &mut *overlay.0.ledger();
-    if let Some(disk) = &mut ledger.disk {
+    if ledger.is_in_memory(path) {
+        let installed = (Arc::new(content.clone()), mode);
+        ledger.mounts.installed.insert(path.to_owned(), installed);
+    } else if let Some(disk) = &mut ledger.disk {
         disk.commit_names(&ledger.removed);
     }
     Ok(())
@@ -54,8 +58,18 @@ pub(crate) fn put_file(directory: &Directory, path: &Path, bytes: &[u8]) -> io::
     } else {
         0o600
     };
+    directory.ledger().mounts.scratch.add_text(bytes);
     let content = Content::File(bytes.to_vec());
     put(&Overlay(directory.clone()), path, &content, mode).map_err(as_io)
+}
+
+pub(crate) fn persist_all(directory: &Directory) -> io::Result<()> {
+    Overlay(directory.clone()).install_memory().map_err(as_io)?;
+    directory.ledger().persist_all()
+}
+
+pub(crate) fn empty_memory(directory: &Directory) -> io::Result<()> {
+    Overlay(directory.clone()).empty_memory().map_err(as_io)
 }
 
 pub(crate) fn lose_power(directory: &Directory, seed: u64) -> io::Result<()> {

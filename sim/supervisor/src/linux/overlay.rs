@@ -20,7 +20,7 @@ use nix::libc;
 use super::disk::{Disk, NameChange, Named};
 use super::environment;
 use super::failure::{Failure, Result, fail};
-use super::ledger::{NAME_BYTES, Note, Times};
+use super::ledger::{Ledger, NAME_BYTES, Note, Times};
 use crate::{Directory, directory};
 
 #[derive(Clone)]
@@ -48,6 +48,7 @@ pub(crate) struct Real {
     pub(crate) is_own: bool,
 }
 
+#[derive(Clone, Debug)]
 pub(crate) enum Content {
     Folder,
     File(Vec<u8>),
@@ -108,10 +109,17 @@ impl Overlay {
     }
 
     fn shows_machine(&self, path: &Path) -> bool {
-        let removed = &self.0.ledger().removed;
+        let ledger = self.0.ledger();
+        let removed = &ledger.removed;
         let is_removed =
             !removed.is_empty() && path.ancestors().any(|ancestor| removed.contains(ancestor));
-        !is_removed && !path.file_name().is_some_and(is_concealed)
+        !is_removed && !ledger.is_covered(path) && !path.file_name().is_some_and(is_concealed)
+    }
+
+    fn is_listed(&self, path: &Path) -> bool {
+        let is_unlisted =
+            |ledger: &Ledger| ledger.root.is_none() && ledger.mounts.scratch.is_unlisted(path);
+        self.shows_machine(path) && !is_unlisted(&self.0.ledger())
     }
 
     fn on_machine(&self, path: &Path) -> Option<Metadata> {
@@ -120,7 +128,7 @@ impl Overlay {
             .flatten()
     }
 
-    fn in_directory(&self, path: &Path) -> Option<Metadata> {
+    pub(super) fn in_directory(&self, path: &Path) -> Option<Metadata> {
         let (root, top) = (self.0.existing()?, path.iter().nth(1).unwrap_or_default());
         let tops = &mut self.0.ledger().folders.tops;
         let has_top = tops.get(top).copied().unwrap_or_else(|| {
@@ -199,9 +207,16 @@ impl Overlay {
                 fs::metadata(real).ok()?.file_type(),
             ))
         }));
-        all.retain(|(name, _)| self.shows_machine(&path.join(name)));
+        all.retain(|(name, _)| self.is_listed(&path.join(name)));
         if let Some(root) = self.0.existing() {
-            all.extend(entries(&below(root, path))?);
+            // A folder of the machine stays unlisted when the guest writes into it.
+            let is_own = |path: &Path| {
+                self.is_listed(path)
+                    || self.on_machine(path).is_none()
+                    || self.find(path).is_some_and(|it| it.is_own)
+            };
+            let own = entries(&below(root, path))?.into_iter();
+            all.extend(own.filter(|(name, kind)| !kind.is_dir() || is_own(&path.join(name))));
         }
         Ok(all.into_iter().collect())
     }
@@ -258,6 +273,12 @@ impl Overlay {
         mode: u32,
         wall_ns: u64,
     ) -> Result<u64> {
+        self.0.ledger().note_change(path);
+        self.add(path, content, mode, wall_ns)
+    }
+
+    /// The same, but it need not be new to the guest.
+    fn add(&self, path: &Path, content: &Content, mode: u32, wall_ns: u64) -> Result<u64> {
         let (named, size) = match content {
             Content::Folder => (Named::Folder, 0),
             Content::File(bytes) => (Named::File, bytes.len() as u64),
@@ -265,7 +286,7 @@ impl Overlay {
         };
         self.0.ledger().admit(path, size, NAME_BYTES + size)?;
         let real_inode = self.put(path, content)?;
-        let is_on_disk = matches!(named, Named::File) && self.0.ledger().disk.is_some();
+        let is_on_disk = matches!(named, Named::File) && self.0.ledger().disk_of(path).is_some();
         let cache = is_on_disk.then(|| self.open_real(path)).transpose()?;
         let mut ledger = self.0.ledger();
         // The kernel may have used the number before.
@@ -302,7 +323,7 @@ impl Overlay {
             }
         };
         let mode = metadata.mode() & 0o7777;
-        (self.create(path, &content, mode, modified_ns(metadata))).map(drop)
+        (self.add(path, &content, mode, modified_ns(metadata))).map(drop)
     }
 
     pub(super) fn open_real(&self, path: &Path) -> Result<File> {
@@ -345,6 +366,8 @@ impl Overlay {
 
     /// Removes a file, a link or an empty directory from the guest's view.
     pub(crate) fn remove(&self, path: &Path) -> Result<()> {
+        self.0.ledger().check_unmounted(path)?;
+        self.0.ledger().note_change(path);
         self.0.ledger().admit(path, 0, 0)?;
         self.vacate(path)?;
         let change = NameChange::Remove(path.to_owned(), self.hide(path));
@@ -353,7 +376,7 @@ impl Overlay {
     }
 
     /// Removes what the node has at a path.
-    fn vacate(&self, path: &Path) -> Result<()> {
+    pub(super) fn vacate(&self, path: &Path) -> Result<()> {
         let Some(metadata) = self.in_directory(path) else {
             return Ok(());
         };
@@ -400,6 +423,10 @@ impl Overlay {
 
     /// Moves something of the node's own, in place of what is at `to`.
     pub(crate) fn rename(&self, from: &Path, to: &Path) -> Result<()> {
+        for path in [from, to] {
+            self.0.ledger().check_unmounted(path)?;
+            self.0.ledger().note_change(path);
+        }
         self.0.ledger().admit(to, 0, 0)?;
         let source = self.in_directory(from);
         if let (Some(source), Some(_)) = (&source, self.find(to)) {
@@ -414,7 +441,7 @@ impl Overlay {
             self.forget_folders();
         }
         let change = NameChange::Rename(from.to_owned(), to.to_owned(), self.hide(from));
-        if let Some(disk) = &mut self.0.ledger().disk {
+        if let Some(disk) = self.0.ledger().disk_of(to) {
             disk.accesses.push(crate::DiskAccess::Rename(to.to_owned()));
         }
         self.0.ledger().record(change);
@@ -422,6 +449,7 @@ impl Overlay {
     }
 
     pub(crate) fn link(&self, from: &Path, to: &Path) -> Result<()> {
+        self.0.ledger().note_change(to);
         self.0.ledger().admit(to, 0, NAME_BYTES)?;
         let (from, real) = (self.prepare(from)?, self.prepare(to)?);
         fs::hard_link(from, &real)?;

@@ -70,7 +70,7 @@ impl Refusals {
             survived: self.survived.clone(),
             has_served: self.has_served,
             exceeded_limits: self.limits.clone(),
-            code_files: BTreeSet::new(),
+            ..Report::default()
         }
     }
 }

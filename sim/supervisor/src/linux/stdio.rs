@@ -149,6 +149,9 @@ impl Machine {
     /// The same for one of its reports.
     pub(super) fn write_report(&mut self, index: usize, bytes: &[u8]) {
         self.reports[index].extend_from_slice(bytes);
+        if let (0, Some(last)) = (index, bytes.last()) {
+            self.is_within_sdk_line = *last != b'\n';
+        }
         if self.reports[index].len() as u64 > self.limits.output_bytes {
             self.ending = Some(Ending::OutputLimit(self.limits.output_bytes));
         }

@@ -15,9 +15,13 @@ mod files;
 #[cfg(supervised)]
 mod mapping;
 #[cfg(supervised)]
+mod mounts;
+#[cfg(supervised)]
 mod network;
 #[cfg(supervised)]
 mod script;
+#[cfg(supervised)]
+mod sdk;
 #[cfg(supervised)]
 mod services;
 #[cfg(supervised)]

@@ -94,7 +94,7 @@ impl Run {
     }
 }
 
-/// A real folder that guests see.
+/// A real folder that guests see. It lies beside the probe, since the machine's `/tmp` is hidden from them.
 pub(crate) struct Folder(
     pub(crate) PathBuf,
     #[expect(dead_code, reason = "it removes the folder")] TempDir,
@@ -102,7 +102,7 @@ pub(crate) struct Folder(
 
 impl Folder {
     pub(crate) fn new() -> Self {
-        let folder = tempfile::tempdir().unwrap();
+        let folder = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
         Self(folder.path().canonicalize().unwrap(), folder)
     }
 

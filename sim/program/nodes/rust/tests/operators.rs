@@ -166,8 +166,16 @@ fn operation_that_a_class_lacks_is_refused_with_its_line() {
 fn date_is_fixed_or_set_and_explains_a_certificate_that_is_not_valid() {
     let class = format!(
         "{}\nfiles.'cert.pem' = '''{CERTIFICATE}'''",
-        behind("date +%F; date +%F | grep -q 2027-01 || exit 1")
+        behind(
+            "date +%F; date +%F | grep -q 2027-01 || { echo certificate verify failed; exit 1; }"
+        )
     );
+    // Without a complaint, the certificate may be one that nothing uses.
+    operated(
+        &class.replace("certificate verify failed", "a real bug"),
+        NO_FAULTS,
+    )
+    .expect(RUN, 1, &["keeps_running"]);
     operated(&class, NO_FAULTS).expect(
         RUN,
         2,

@@ -20,6 +20,7 @@ use crate::linux::ledger::Note;
 use crate::linux::lookup::{Entry, Found, Special};
 use crate::linux::objects::{Device, Kind};
 use crate::linux::overlay::{Content, OpenFile, Real};
+use crate::linux::sdk;
 
 /// The change of a note by `chmod`.
 pub(super) fn permit(mode: u64) -> impl Fn(&mut Note) {
@@ -143,8 +144,13 @@ impl Machine {
         }
         let is_exclusive = is_set(libc::O_CREAT | libc::O_EXCL);
         let given = self.tracee().read_path(address)?;
-        let found = self.resolve(base, &given, !is_exclusive && !is_set(libc::O_NOFOLLOW))?;
+        let found = self.resolve(base, &given, !is_exclusive && !is_set(libc::O_NOFOLLOW));
         let writes = flags & libc::O_ACCMODE != libc::O_RDONLY || is_set(libc::O_TRUNC);
+        if !writes && !is_set(libc::O_DIRECTORY) && sdk::is_library(&given, &found) {
+            self.on_opening(&given, true);
+            return value(self.open(Kind::File(self.open_library()?), flags)?);
+        }
+        let found = found?;
         if !writes {
             // The path as it was given: a library is usually a link to a file with a longer name.
             let exists = !matches!(found.entry, Entry::Free);
@@ -331,6 +337,10 @@ impl Machine {
             self.look_up(to_base, to, false)?,
         );
         let source = from.real()?;
+        self.overlay
+            .0
+            .ledger()
+            .check_same_file_system(&from.path, &to.path)?;
         match flags {
             0 if from.path == to.path => return DONE,
             0 => {}
@@ -376,6 +386,10 @@ impl Machine {
         if source.metadata.is_dir() {
             return fail(Errno::EPERM);
         }
+        self.overlay
+            .0
+            .ledger()
+            .check_same_file_system(&from.path, path)?;
         self.overlay.copy_up(&from.path, source, true)?;
         self.overlay.link(&from.path, path).and(DONE)
     }

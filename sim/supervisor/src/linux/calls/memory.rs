@@ -102,6 +102,7 @@ impl Machine {
         match *own {
             None if has(protection, libc::PROT_EXEC) => self.note_code(path),
             Some(real_inode) if may_write && has(protection, libc::PROT_WRITE) => {
+                self.overlay.0.ledger().note_change(path);
                 self.overlay.0.ledger().mark_mapped(real_inode);
             }
             // Many stores map a file only to read it, and a sync of a writable mapping reads all of the file.

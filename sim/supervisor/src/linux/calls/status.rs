@@ -20,6 +20,7 @@ use crate::linux::net::socket_inode;
 use crate::linux::objects::{Device, Kind, ObjectId};
 use crate::linux::overlay::modified_ns;
 use crate::linux::random::Digest;
+use crate::linux::sdk;
 
 pub(super) const HERE: u64 = libc::AT_FDCWD as u64;
 const BLOCK: u64 = 4096;
@@ -35,8 +36,8 @@ pub(super) struct Status {
     times: Times,
     /// The major and minor number of a device.
     device: [u64; 2],
-    /// Whether it is below `/dev/shm`. MariaDB never syncs a log that is on the same file system as that.
-    is_in_memory: bool,
+    /// The number of its file system. MariaDB never syncs a log that is on the same one as `/dev/shm`.
+    file_system: usize,
 }
 
 impl Status {
@@ -62,9 +63,9 @@ impl Status {
         }
     }
 
-    fn at(self, path: &Path) -> Self {
+    fn at(self, machine: &Machine, path: &Path) -> Self {
         Self {
-            is_in_memory: path.starts_with("/dev/shm"),
+            file_system: machine.overlay.0.ledger().file_system_of(path),
             ..self
         }
     }
@@ -80,7 +81,7 @@ impl Status {
     }
 
     fn device_number(&self) -> u64 {
-        1 + u64::from(self.is_in_memory)
+        1 + self.file_system as u64
     }
 
     #[rustfmt::skip]
@@ -125,7 +126,10 @@ impl Machine {
             false => &path,
         };
         let follows = !has(flags, libc::AT_SYMLINK_NOFOLLOW);
-        let found = self.resolve(base, path, follows);
+        let mut found = self.resolve(base, path, follows);
+        if sdk::is_library(path, &found) {
+            found = self.find_library();
+        }
         let exists = (found.as_ref()).is_ok_and(|found| !matches!(found.entry, Entry::Free));
         self.on_lookup(path, exists);
         let found = found?;
@@ -153,7 +157,7 @@ impl Machine {
             Entry::Free => return fail(Errno::ENOENT),
             Entry::Real(real) => self
                 .real_status(&real.metadata, real.is_own)
-                .at(&found.path),
+                .at(self, &found.path),
             Entry::Special(Special::Folder | Special::Descriptors(_)) => {
                 special(libc::S_IFDIR | 0o555)
             }
@@ -215,7 +219,7 @@ impl Machine {
             Kind::File(open) => {
                 let (metadata, is_own) = (open.file.metadata()?, open.own.is_some());
                 let path = open.path.clone();
-                return Ok(self.real_status(&metadata, is_own).at(&path));
+                return Ok(self.real_status(&metadata, is_own).at(self, &path));
             }
             Kind::Folder { path, .. } => {
                 return self.status_of(&Found {

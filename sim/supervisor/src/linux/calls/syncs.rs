@@ -124,7 +124,8 @@ impl Machine {
     }
 
     fn sync(&self, path: &Path, scope: Scope, file: Option<ObjectId>, result: u64) -> Answer {
-        let Some(disk) = &mut self.overlay.0.ledger().disk else {
+        let ledger = &mut *self.overlay.0.ledger();
+        let Some(disk) = ledger.disk_of(path) else {
             return value(result);
         };
         let id = disk.begin_sync(path, scope)?;

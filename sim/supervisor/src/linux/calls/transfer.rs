@@ -15,6 +15,7 @@ use crate::linux::disk::SECTOR;
 use crate::linux::failure::{Failure, Result, fail};
 use crate::linux::objects::{Device, Kind, ObjectId, READABLE};
 use crate::linux::process::Reason;
+use crate::linux::x86_64::voidstar::SDK_DESCRIPTOR;
 
 /// So much of a write is searched for the complaint of a shell that a program is missing.
 const LONGEST_COMPLAINT: usize = 1024;
@@ -330,6 +331,10 @@ impl Machine {
     }
 
     pub(super) fn write(&mut self, number: u64, buffers: &Buffers, manner: Manner) -> Answer {
+        if number == u64::from(SDK_DESCRIPTOR) {
+            self.write_message(self.gather(buffers, 0, usize::MAX)?);
+            return value(total(buffers));
+        }
         let id = self.accessible(number, libc::O_RDONLY, manner)?;
         // Only a stderr that is redirected comes here.
         if number == 2 && self.process().search.is_some() {

@@ -345,6 +345,6 @@ impl Overlay {
             self.0.ledger().adopt(real_inode, *note, size);
         }
         self.0.ledger().disk = Some(disk);
-        Ok(())
+        self.empty_memory()
     }
 }

@@ -4,6 +4,7 @@
 //! its peer has room, and the caller holds what is on its way.
 
 mod address;
+mod bound_ports;
 mod datagram;
 mod names;
 mod netlink;
@@ -19,6 +20,7 @@ use std::rc::Rc;
 use nix::errno::Errno;
 use nix::libc;
 
+use self::bound_ports::BoundPorts;
 use super::failure::{Result, fail};
 use super::objects::ObjectId;
 use crate::{Arrival, Departure, Network};
@@ -48,6 +50,7 @@ pub(crate) struct Sockets {
     sending: BTreeSet<SocketId>,
     /// The queries that wait for the name service, each with its sender.
     queries: VecDeque<(Address, Vec<u8>)>,
+    pub(crate) bound_ports: BoundPorts,
     pub(crate) departures: Vec<Departure>,
     /// Objects that were on their way to a socket that is closed.
     pub(crate) undelivered: Vec<ObjectId>,
@@ -132,6 +135,7 @@ impl Sockets {
         if self.get(id)?.local != Address::None {
             return fail(Errno::EINVAL);
         }
+        let chosen = address.ip().filter(|address| address.port() != 0);
         if let Address::Ip(wanted) = &mut address {
             if !wanted.ip().is_unspecified() && !self.is_own(wanted.ip()) {
                 return fail(Errno::EADDRNOTAVAIL);
@@ -143,6 +147,18 @@ impl Sockets {
         self.check_free(id, &address)?;
         let socket = self.get_mut(id)?;
         (socket.local, socket.bound) = (address.clone(), address);
+        chosen.map_or(Ok(()), |address| self.note_bound(id, address))
+    }
+
+    /// Notes a port that a server has chosen.
+    fn note_bound(&mut self, id: SocketId, address: SocketAddr) -> Result<()> {
+        let (socket, port) = (self.get(id)?, address.port());
+        let kind = socket.kind;
+        if socket.receives(&Address::Ip((self.own_ip(), port).into())) {
+            self.bound_ports.add_ipv4(port, kind);
+        } else if address.ip().is_unspecified() {
+            self.bound_ports.add_ipv6_only(port, kind);
+        }
         Ok(())
     }
 
@@ -234,6 +250,7 @@ impl Sockets {
                 }
             }
             Arrival::Datagram(from, port, bytes) => {
+                self.bound_ports.on_arrival(port, libc::SOCK_DGRAM);
                 let to = Address::Ip((self.own_ip(), port).into());
                 self.queue_datagram(&to, Packet::new(bytes, Address::Ip(from.into())));
             }

@@ -82,6 +82,7 @@ impl Sockets {
         port: u16,
         now: u64,
     ) -> Option<SocketId> {
+        self.bound_ports.on_arrival(port, libc::SOCK_STREAM);
         let to = Address::Ip((self.own_ip(), port).into());
         self.admit(&Address::Ip(from.into()), &to, Peer::Remote, now)
     }

@@ -8,6 +8,7 @@ mod rdrand;
 mod registers;
 mod sites;
 mod vdso;
+pub(crate) mod voidstar;
 
 use std::ops::Range;
 
