@@ -66,7 +66,7 @@ fn slurm_script_merges_all_parts_or_prints_the_error_of_one() {
     let results = folder.path().join("with a space");
     let submit = |mode| {
         let mut command = with_mock("slurm.sh", folder.path(), "sbatch", SBATCH);
-        command.arg(&results).args(["3", mode, "0..10"]);
+        command.arg(&results).args(["3", mode, "20..30"]);
         command.env("NETSPLIT", env!("CARGO_BIN_EXE_netsplit"));
         command.output().expect("the script runs")
     };

@@ -4,7 +4,6 @@
 use netsplit::{Config, Mode, Span};
 use netsplit_raft::Raft;
 use netsplit_sibling_quorum::SiblingQuorum;
-use netsplit_testbed::run::Verdict;
 use netsplit_testbed::scenario::{Contract, Scenario, Source};
 use serde_json::{Value, json};
 
@@ -161,7 +160,11 @@ fn starved_client_is_found_with_short_timeouts_and_sessions() {
         "session_ttl_entries = 100",
     ] {
         let with = |bug| summary(&scenario("raft", 3, &format!("{bug}\noptions.{option}")));
-        assert_eq!(with("").verdict, Verdict::Holds, "{option}");
+        assert_eq!(with("").first_failing, None, "{option}");
+        assert!(
+            with("").gaps.iter().all(|gap| gap.name != "available"),
+            "{option}"
+        );
         let failure = format!("{:?}", with("bug = 'starves_clients'").first_failing);
         assert!(failure.contains("available"), "{option}: {failure}");
     }

@@ -152,7 +152,12 @@ fn trace_of_steps(cluster: &str, actions: &[&str]) -> String {
     let folder = tempfile::tempdir().expect("a folder");
     std::fs::write(folder.path().join("a.toml"), text).expect("a file");
     let (said, code) = netsplit(folder.path(), &["replay", "a.toml", "--trace"]);
-    assert_eq!(code, Some(0), "{said}");
+    // A step that is refused has named its servers too.
+    assert_eq!(
+        code,
+        Some(if said.contains("was refused") { 2 } else { 0 }),
+        "{said}"
+    );
     assert!(!said.contains("does not fit"), "{said}");
     said
 }

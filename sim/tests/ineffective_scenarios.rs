@@ -196,8 +196,13 @@ fn sweep_names_guarantees_without_operations_and_run_does_not() {
     let path = folder.path().join("mine.toml");
     let names_one = |args: &[&str]| {
         let output = crate::command_line::netsplit(args);
-        assert!(output.status.success(), "{output:?}");
-        String::from_utf8_lossy(&output.stdout).contains("judged no operation")
+        let is_named = String::from_utf8_lossy(&output.stdout).contains("judged no operation");
+        assert_eq!(
+            output.status.code(),
+            Some(if is_named { 2 } else { 0 }),
+            "{output:?}"
+        );
+        is_named
     };
     for mode in ["zone_sync", "raft"] {
         std::fs::write(&path, scenario(mode, 3, "").text).expect("the scenario is written");
@@ -280,7 +285,7 @@ fn fault_that_affects_nothing_is_reported() {
     };
     // Nothing sends a snapshot in so short a run.
     let idle = drop("install_snapshot");
-    assert_eq!(idle.verdict, Verdict::Holds);
+    assert_eq!(idle.verdict, Verdict::Unknown);
     let [why] = &idle.why[..] else {
         panic!("{:?}", idle.why);
     };

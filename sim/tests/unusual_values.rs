@@ -198,7 +198,7 @@ fn timeout_of_a_ravel_client_is_one_event() {
 
 #[test]
 fn rate_limit_is_checked_unless_a_zone_is_smaller() {
-    for (capacity, expected) in [(100, Verdict::Violated), (99, Verdict::Holds)] {
+    for (capacity, expected) in [(100, Verdict::Violated), (99, Verdict::Unknown)] {
         let text = format!(
             "mode = 'zone_sync'\nnodes = 3\nseeds = '0..1'\nduration = '40s'\nbug = 'admits_everyone'\n\
              workload = {{ clients = 4, keys = 1, rate = '200/s', mix = {{ call = 1 }} }}\nexpect.invariants = false\n\

@@ -1,4 +1,4 @@
-//! A pass says what it has tested: counts, notes, `--strict`, and violations beside an expected one.
+//! A pass says what it has tested: counts, gaps, controls, and violations beside an expected one.
 #![cfg(feature = "modes")]
 
 use std::panic::catch_unwind;
@@ -124,17 +124,14 @@ fn reads_without_any_successful_write_are_unknown() {
 }
 
 #[test]
-fn bound_without_time_is_listed_and_no_gap() {
+fn bound_under_packet_loss_is_judged_in_runs_without_it() {
     let text = scenario("raft", 3, "network.loss = 0.01").text;
-    let (code, said) = command(&text, "run FILE --strict");
+    let (code, said) = command(&text, "run FILE --verbose");
     assert_eq!(code, Some(0), "{said}");
-    assert!(!said.contains("available"), "{said}");
-    let said = command(&text, "run FILE --verbose").1;
     let line = said.lines().find(|it| it.trim().starts_with("available"));
-    assert!(
-        line.is_some_and(|it| it.contains("judged 0 of") && it.contains("without faults")),
-        "{said}"
-    );
+    assert!(line.is_some_and(|it| !it.contains("judged 0 of")), "{said}");
+    let starving = raft("network.loss = 0.001\nbug = 'starves_clients'\nexpect.invariants = false");
+    assert_eq!(starving.verdict, Verdict::Violated, "{:?}", starving.why);
 }
 
 #[test]
@@ -180,23 +177,17 @@ fn untested_accepts_a_gap_and_refuses_an_unknown_name() {
 }
 
 #[test]
-fn strict_turns_a_gap_into_exit_code_2() {
+fn gap_gives_exit_code_2() {
     let (wipes, plain) = (
         scenario("raft", 3, WIPES).text,
         scenario("raft", 3, "").text,
     );
     let (code, text) = command(&wipes, "run FILE");
-    assert_eq!(code, Some(0));
+    assert_eq!(code, Some(2));
     assert!(
         text.contains("mine tests less than it says:\n  the [[fault]] `wipe`"),
         "{text}"
     );
-    assert!(
-        text.contains("\n1 passed, 0 failed, 0 unknown in "),
-        "{text}"
-    );
-    let (code, text) = command(&wipes, "run FILE --strict");
-    assert_eq!(code, Some(2));
     assert!(
         text.contains("\n0 passed, 0 failed, 1 unknown in "),
         "{text}"
@@ -205,12 +196,9 @@ fn strict_turns_a_gap_into_exit_code_2() {
 }
 
 #[test]
-fn strict_test_fails_for_a_gap() {
-    let source = scenario("raft", 3, WIPES);
-    assert_scenario(&modes::SHIPPED, &source);
+fn test_fails_for_a_gap() {
     assert!(
-        catch_unwind(|| assert_scenario_strict(&modes::SHIPPED, &scenario("raft", 3, WIPES)))
-            .is_err()
+        catch_unwind(|| assert_scenario(&modes::SHIPPED, &scenario("raft", 3, WIPES))).is_err()
     );
     assert_scenario_strict(&modes::SHIPPED, &scenario("raft", 3, ""));
 }
@@ -238,11 +226,27 @@ fn every_output_lists_the_operations_that_a_guarantee_judged() {
 }
 
 #[test]
-fn strict_sweep_needs_a_seed_for_each_guarantee() {
-    let (code, text) = command("", "sweep zone_sync --seeds 15..16 --strict");
+fn sweep_needs_a_seed_for_each_guarantee() {
+    let (code, text) = command("", "sweep zone_sync --seeds 15..16");
     assert_eq!(code, Some(2), "{text}");
-    assert!(text.contains("not tested: `"), "{text}");
-    assert_eq!(command("", "sweep zone_sync --seeds 15..16").0, Some(0));
+    assert!(
+        text.contains("UNKNOWN: `ttl` judged no operation"),
+        "{text}"
+    );
+}
+
+#[test]
+fn guarantees_of_a_mode_convict_their_controls() {
+    let (code, text) = command(&scenario("raft", 3, "").text, "run FILE --controls");
+    assert_eq!(code, Some(0), "{text}");
+    assert!(
+        text.contains("noticed that all data was erased") && !text.contains("no check noticed"),
+        "{text}"
+    );
+    assert!(
+        text.contains("`recovers` noticed that the servers were frozen"),
+        "{text}"
+    );
 }
 
 #[test]

@@ -68,12 +68,9 @@ pub(crate) fn read<'a>(
 ) -> Result<RecordedHistory<'a>, ScenarioError> {
     let unit = history::unit(source, forms, "operation");
     let lines = history::lines(source, forms.iter().map(|form| form.at.start));
-    let number = |index: usize| {
-        if unit == "line" {
-            lines[index]
-        } else {
-            index as u32 + 1
-        }
+    let number = |index: usize| match unit {
+        "line" => lines[index],
+        _ => index as u32 + 1,
     };
     check_numbering(source, forms)?;
     let nothing = Form::nil(0..0);

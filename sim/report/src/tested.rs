@@ -44,6 +44,9 @@ pub fn notes(rows: &[(&dyn Runnable, Summary)]) -> String {
         {
             let _ = writeln!(text, "\n{}: {judged}", title(scenario.source()));
         }
+        for what in &summary.tested.allowed {
+            let _ = writeln!(text, "\n{}, allowed: {what}", title(scenario.source()));
+        }
         if has_notes_only(summary) && !summary.why.is_empty() {
             let _ = writeln!(
                 text,

@@ -324,6 +324,12 @@ pub fn service(scenario: &dyn Runnable, run: &Run) -> Vec<String> {
         run.ended
     )];
     lines.extend(tested::members_judged(&run.tested));
+    lines.extend(
+        run.tested
+            .allowed
+            .iter()
+            .map(|what| format!("allowed: {what}")),
+    );
     lines.extend(run.waits.first_success.map(|it| {
         format!(
             "clients were first served after {:.1} ms",

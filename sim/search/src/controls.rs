@@ -137,7 +137,10 @@ fn missed_guarantees(setup: &Setup, control: NegativeControl, run: &Run) -> Vec<
         .iter()
         .filter(|checker| checker.controls().contains(&control));
     let mut names: Vec<&'static str> = Vec::from_iter(bound.map(|checker| checker.name));
-    names.extend((control == NegativeControl::Freeze).then_some(RECOVERS));
+    // Clients that choose their own requests need not make any after the faults.
+    names.extend(
+        (control == NegativeControl::Freeze && !setup.contract.clients_choose).then_some(RECOVERS),
+    );
     names.dedup();
     names.retain(|name| {
         !setup.expect.is_untested(name) && run.violations.iter().all(|it| it.broken != *name)

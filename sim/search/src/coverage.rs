@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use netsplit::plural::counted;
+use netsplit_checkers::Findings;
 use netsplit_testbed::run::claims::{ClaimKind, Claims, Evidence, Ledger, Tally, WORKLOAD};
 use netsplit_testbed::run::tested::unit_of;
 use netsplit_testbed::world::RECOVERS;
@@ -30,6 +31,9 @@ pub struct SeedCoverage {
     /// The user's events that have not occurred after the first fault.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub absent: Vec<String>,
+    /// What checkers have found, and their rules allow.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub allowed: Vec<String>,
     /// All other claims.
     #[serde(default, skip_serializing_if = "Claims::is_empty")]
     pub claims: Claims,
@@ -104,6 +108,8 @@ impl SeedCoverage {
 pub struct Coverage {
     /// Their claims.
     pub ledger: Ledger,
+    /// What checkers have found in them, and their rules allow.
+    pub allowed: Vec<String>,
     /// The events that none has had.
     absent: Vec<String>,
 }
@@ -115,6 +121,7 @@ impl Coverage {
             self.absent.clone_from(&seed.absent);
         }
         self.absent.retain(|it| seed.absent.contains(it));
+        Findings::add_allowed(&mut self.allowed, &seed.allowed);
         self.ledger.add(&seed.to_claims());
     }
 

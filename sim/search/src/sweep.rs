@@ -172,6 +172,7 @@ impl SeedResult {
         };
         let tested = run.violations.is_empty().then(|| {
             let mut tested = SeedCoverage::of(run.tested.claims(scenario.setup(), Scope::Sweep));
+            tested.allowed.clone_from(&run.tested.allowed);
             // A mode with goals says itself which of its events matter. Those that every system has are not the user's.
             let (info, names) = (generator.mode, scenario.notes().iter().zip(&run.notes));
             let is_own = |name| {

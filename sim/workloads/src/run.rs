@@ -151,7 +151,7 @@ impl Workload {
         let check = move |history: &ClientHistory<'_, P>| {
             judgement(&self.judge(history, view, &options), history.is_complete)
         };
-        let guarantee = CustomGuarantee::new(name, self.about, check);
+        let guarantee = CustomGuarantee::new(name, self.about, check).convicting(self.controls);
         match self.has_final_reads() {
             true => guarantee.eventual(),
             false => guarantee,

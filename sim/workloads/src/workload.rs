@@ -3,6 +3,7 @@
 use std::fmt;
 use std::hash::{Hash, Hasher};
 
+use netsplit::NegativeControl;
 use netsplit::{NodeId, OpKind};
 use netsplit_histories::{Datum, Op};
 
@@ -38,6 +39,8 @@ pub struct Workload {
     pub flags: &'static [&'static str],
     /// Converts the operations of a history, and calls the checker.
     pub(crate) check: fn(&mut Check<'_, '_>) -> Checked,
+    /// The controls that break its rule in any system, and that its checker must therefore convict.
+    pub(crate) controls: &'static [NegativeControl],
 }
 
 /// From the operations that were done and from all clients, the closing reads with their clients.
@@ -101,6 +104,11 @@ pub struct Reply {
     pub read: fn(&Op, Datum) -> Option<Datum>,
 }
 
+/// The controls of a workload whose rule says that what was written is kept.
+pub(crate) const KEEPS_DATA: &[NegativeControl] = &[NegativeControl::Erase];
+/// Those of one whose rule a system can keep without its data.
+pub(crate) const NO_CONTROLS: &[NegativeControl] = &[];
+
 impl Workload {
     /// A workload with what all must declare. The other fields have their usual values.
     pub(crate) const fn new(
@@ -108,6 +116,7 @@ impl Workload {
         about: &'static str,
         operations: &'static [Operation],
         check: fn(&mut Check<'_, '_>) -> Checked,
+        controls: &'static [NegativeControl],
     ) -> Workload {
         Workload {
             name,
@@ -123,6 +132,7 @@ impl Workload {
             plain: None,
             flags: &[],
             check,
+            controls,
         }
     }
 

@@ -50,6 +50,8 @@ pub struct Ruling {
     pub lost: Vec<OpId>,
     /// Why the checker cannot tell.
     pub unknown: Option<String>,
+    /// What it has found, and its rule allows.
+    pub allowed: Vec<String>,
     /// What it has tested.
     pub judged: Judged,
     /// Whether the history has a completed operation that the guarantee is about.
@@ -164,6 +166,7 @@ impl Declared {
             violation,
             lost: findings.lost().map(|it| OpId(it as u32)).collect(),
             unknown: findings.unknown,
+            allowed: findings.allowed,
             judged: self.checker.judged(
                 histories,
                 FinishedRun {

@@ -216,12 +216,12 @@ fn explain(
     let mut operations = vec![stuck.index];
     for (&key, &read) in stuck.reads.iter().filter(|it| held(*it.0) != *it.1).take(2) {
         for value in [read, held(key)].into_iter().flatten() {
-            let writers = done(history).filter(|it| {
+            let mut writers = done(history).filter(|it| {
                 it.1.invoked <= end
                     && it.0 != stuck.index
                     && it.2.contains(&Step::Write { key, value })
             });
-            operations.extend(writers.last().map(|it| it.0));
+            operations.extend(writers.next_back().map(|it| it.0));
         }
     }
     operations.sort_unstable();

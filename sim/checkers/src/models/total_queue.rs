@@ -54,6 +54,17 @@ impl Element {
     }
 }
 
+/// Why so many elements that never came out need not be lost.
+fn why_undecided(lost: usize, unknown_drains: usize) -> String {
+    let lost = counted(lost, "element");
+    match unknown_drains {
+        0 => format!(
+            "the {lost} that never came out may still be in the queue: end the history with a drain"
+        ),
+        _ => format!("a drain of unknown outcome may have taken the {lost} that never came out"),
+    }
+}
+
 /// Finds `lost` and `unexpected`. Duplicates are only counted.
 pub fn check(
     history: &[Operation<Input, Output>],
@@ -80,15 +91,7 @@ pub fn check(
     let excused = if options.at_most_once { dequeues } else { 0 };
     let convicts = missing.sum::<usize>() > excused && unknown(Input::Drain) == 0;
     if lost > excused && !convicts {
-        let lost = counted(lost, "element");
-        findings.unknown = Some(match unknown(Input::Drain) {
-            0 => format!(
-                "the {lost} that never came out may still be in the queue: end the history with a drain"
-            ),
-            _ => {
-                format!("a drain of unknown outcome may have taken the {lost} that never came out")
-            }
-        });
+        findings.unknown = Some(why_undecided(lost, unknown(Input::Drain)));
     }
     for (&value, element) in &elements {
         if convicts && element.lost() > 0 && is_due(element) {

@@ -442,7 +442,7 @@ fn make_runs<'a>(
         };
         let mut run = determinism::guard_of(scenario, args.guard()).around(|| {
             let options = RunOptions::on(backend).measuring(measures);
-            witness::run(scenario, seed, options, &is_explained).0
+            witness::run(scenario, seed, options, is_explained).0
         });
         let performance = run.performance.take();
         let figures = (measures == Measures::Performance)

@@ -261,6 +261,12 @@ impl SweepSummary {
         lines.extend(self.gaps());
         lines.extend((self.code() == SUCCESS && self.runs >= 100).then(|| self.confidence()));
         lines.extend(self.controls.iter().map(|line| format!("  {line}")));
+        lines.extend(
+            self.coverage
+                .allowed
+                .iter()
+                .map(|what| format!("  allowed: {what}")),
+        );
         if let missed @ [_, ..] = &self.coverage.missed()[..] {
             lines.push(format!("  faults without effect: {}", missed.join(", ")));
         }

@@ -15,7 +15,7 @@ use netsplit_checkers::history::{AnyHistory, Headers, outcomes_of};
 use netsplit_checkers::profile::CheckedOperations;
 use netsplit_checkers::unchecked::Requirement;
 use netsplit_checkers::usage::GuaranteeUsage;
-use netsplit_checkers::{CheckerHistories, Circumstances, Declared, Ruling};
+use netsplit_checkers::{CheckerHistories, Circumstances, Declared, Findings, Ruling};
 
 /// What the checks need of a mode beyond its [`Setup`]. They are compiled once for all modes.
 struct ModeCode<'a> {
@@ -80,6 +80,7 @@ fn count(rulings: &[(&Declared, Ruling)]) -> (GuaranteeUsage, Tested) {
             is_about_times: matches!(operations, CheckedOperations::ResponseTimes(_)),
             ..GuaranteeCount::new(declared.name, counts.concerned, counts.judged)
         });
+        Findings::add_allowed(&mut tested.allowed, &ruling.allowed);
         let is_about_answers = matches!(
             operations,
             CheckedOperations::Admissions(_) | CheckedOperations::Answers(_)

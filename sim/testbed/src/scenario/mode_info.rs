@@ -177,6 +177,7 @@ impl Contract {
                 .or_else(|| is_eventual.then(|| M::calm_budget(config))),
             converges_within: None,
             uses_dns: M::uses_dns(config),
+            clients_choose: M::EXTRAS.choose_request.is_some(),
             hosts_programs: M::EXTRAS.hosts_programs,
             has_kernel: M::EXTRAS.has_kernel,
             notices_damage: M::EXTRAS.damage.is_some(),

@@ -219,6 +219,8 @@ pub struct Contract {
     pub final_reads_delay: Option<Span>,
     /// Time after the fault phase by which reads must show no loss, if that is less than the recovery and that delay together.
     pub converges_within: Option<Span>,
+    /// Whether it has an [`Extras::choose_request`](netsplit::Extras::choose_request).
+    pub clients_choose: bool,
     /// Whether its processes use the name service.
     pub uses_dns: bool,
     /// [`Extras::hosts_programs`](netsplit::Extras::hosts_programs).

@@ -130,7 +130,7 @@ impl<'a> Control<'a> {
     pub(super) fn enter(&self, env: &Environment) -> Entered {
         panics::set_run(Some((&env.setup.source.path, self.seed)));
         // The supervisor makes real calls for its programs, which no tracer may stop.
-        current_step::set_running(Some(self.seed).filter(|_| env.setup.program.is_none()));
+        current_step::set_running(env.setup.program.is_none().then_some(self.seed));
         Entered(())
     }
 

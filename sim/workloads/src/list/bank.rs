@@ -84,6 +84,7 @@ pub(crate) static BANK: Workload = Workload {
             Operation::read("read", "read all accounts at once", BALANCES),
         ],
         check,
+        KEEPS_DATA,
     )
 };
 

@@ -35,6 +35,7 @@ pub(crate) static COUNTER: Workload = Workload {
         "Every read lies between the acknowledged and the attempted adds",
         &[RAISE, READ],
         check_bounds,
+        KEEPS_DATA,
     )
 };
 

@@ -27,6 +27,7 @@ pub(crate) static ECHO: Workload = Workload {
         "Every request gets its payload back",
         &[REQUEST],
         check,
+        NO_CONTROLS,
     )
 };
 

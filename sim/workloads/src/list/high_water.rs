@@ -7,7 +7,8 @@ const READ: Operation = Operation::read("read", "read the mark", Reply::ANY);
 
 const RULE: &str = "No read returns less than was acknowledged before it";
 
-pub(crate) static HIGH_WATER: Workload = Workload::new("high-water", RULE, &[RAISE, READ], check);
+pub(crate) static HIGH_WATER: Workload =
+    Workload::new("high-water", RULE, &[RAISE, READ], check, KEEPS_DATA);
 
 fn check(history: &mut Check<'_, '_>) -> Checked {
     history.each_key("the mark never falls", convert, judge)

@@ -12,7 +12,13 @@ const GENERATE: Operation = Operation::write("generate", "get a new id", |_| Dat
 pub(crate) static IDS: Workload = Workload {
     other_name: Some("unique-ids"),
     keys: Keys::InValue,
-    ..Workload::new("ids", "Ids are generated, each once", &[GENERATE], check)
+    ..Workload::new(
+        "ids",
+        "Ids are generated, each once",
+        &[GENERATE],
+        check,
+        NO_CONTROLS,
+    )
 };
 
 fn convert(call: &Call<'_, '_>, words: &mut Words) -> Conversion<Input, Output> {

@@ -87,6 +87,7 @@ pub(crate) static KAFKA: Workload = Workload {
             Operation::recorded("crash"),
         ],
         check,
+        KEEPS_DATA,
     )
 };
 

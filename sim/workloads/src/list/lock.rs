@@ -39,6 +39,7 @@ pub(crate) static LOCK: Workload = Workload {
             with_token("release", "give up the lock").remembering(|_, _| None),
         ],
         check,
+        NO_CONTROLS,
     )
 };
 

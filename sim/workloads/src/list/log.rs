@@ -36,6 +36,7 @@ pub(crate) static LOG: Workload = Workload {
         "The same for a log whose clients keep their offsets",
         &[SEND, POLL],
         check,
+        KEEPS_DATA,
     )
 };
 

@@ -53,6 +53,7 @@ pub(crate) static LONG_FORK: Workload = Workload {
         "All reads of a group of keys agree on the order of its writes",
         &[WRITE, READ],
         check,
+        NO_CONTROLS,
     )
 };
 

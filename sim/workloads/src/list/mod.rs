@@ -6,6 +6,7 @@ use netsplit_histories::{Datum, Form, FormKind, Op};
 
 use crate::check::{Call, Check, Checked, Conversion, Converted, Words};
 use crate::generator::Turn;
+use crate::workload::{KEEPS_DATA, NO_CONTROLS};
 use crate::{CheckOptions, Keys, Operation, Reply, Workload};
 
 // The example of `docs/contributing.md`. Only tests have it.

@@ -24,6 +24,7 @@ pub(crate) static MULTI_REGISTER: Workload = Workload {
             Operation::recorded("write"),
         ],
         check,
+        KEEPS_DATA,
     )
 };
 

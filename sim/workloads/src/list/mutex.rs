@@ -12,6 +12,7 @@ pub(crate) static MUTEX: Workload = Workload::new(
         Operation::recorded("release"),
     ],
     check,
+    NO_CONTROLS,
 );
 
 fn convert(call: &Call<'_, '_>, _: &mut Words) -> Conversion<Input, Output> {

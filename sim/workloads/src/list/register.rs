@@ -40,6 +40,7 @@ pub(crate) static REGISTER: Workload = Workload {
         "Reads and writes are linearizable",
         &[READ, WRITE],
         check,
+        KEEPS_DATA,
     )
 };
 

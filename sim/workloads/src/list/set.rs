@@ -16,6 +16,7 @@ pub(crate) static SET: Workload = Workload {
         "Every read returns all elements that were added before it",
         &[ADD, READ],
         check,
+        KEEPS_DATA,
     )
 };
 

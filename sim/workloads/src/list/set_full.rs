@@ -19,6 +19,7 @@ pub(crate) static SET_FULL: Workload = Workload {
         "No added element is lost; stale reads are counted",
         &[ADD, READ],
         check,
+        KEEPS_DATA,
     )
 };
 

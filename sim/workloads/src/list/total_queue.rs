@@ -36,6 +36,7 @@ pub(crate) static TOTAL_QUEUE: Workload = Workload {
             Operation::recorded("drain").of_elements(),
         ],
         check,
+        KEEPS_DATA,
     )
 };
 

@@ -44,6 +44,7 @@ pub(crate) static LIST_APPEND: Workload = Workload {
             |op, result| done_steps(op, &result, is_list),
         )],
         |history| check(history, true),
+        KEEPS_DATA,
     )
 };
 
@@ -67,6 +68,7 @@ pub(crate) static RW_REGISTER: Workload = Workload {
             |op, result| done_steps(op, &result, |it| it.natural().is_some()),
         )],
         |history| check(history, false),
+        NO_CONTROLS,
     )
 };
 

@@ -33,6 +33,7 @@ pub(crate) static WATCH: Workload = Workload {
         "A watcher sees each change once and in order, also after it resumes",
         &[WRITE, NEXT],
         check,
+        KEEPS_DATA,
     )
 };
 

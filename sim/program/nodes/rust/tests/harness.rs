@@ -67,11 +67,13 @@ fn sweep_judges_sometimes_and_lists_all_properties() {
         ),
     ];
     let sweep = |lines: &[String], code, texts: &[&str]| {
-        harness("", &[("parallel_driver_a", &lines.join("\n"))]).expect(
-            "sweep test.toml --seeds 0..3",
-            code,
-            texts,
+        let folder = harness("", &[("parallel_driver_a", &lines.join("\n"))]);
+        // The command only reports, and asks no server.
+        folder.put(
+            "test.toml",
+            &(folder.read("test.toml") + "\n[expect]\nuntested = 'controls'\n"),
         );
+        folder.expect("sweep test.toml --seeds 0..3", code, texts);
     };
     sweep(
         &lines,
@@ -134,23 +136,49 @@ fn failing_command_is_found_by_a_sweep_and_shrinks() {
     folder.expect("replay small.toml", 1, &["VIOLATED commands_succeed"]);
 }
 
-fn eventually_kills_the_drivers_and_finally_waits_for_them() {
-    let driver = ("singleton_driver_slow", "sleep 5; touch ended");
-    harness("", &[driver, ("eventually_a", "sleep 4; test ! -e ended")]).expect(
-        RUN,
-        0,
-        &["command 2 0 tests/eventually_a"],
-    );
-    harness("", &[driver, ("finally_a", "test -e ended")]).expect(
-        RUN,
-        0,
-        &["command 2 0 tests/finally_a"],
-    );
-    harness("", &[("eventually_a", "sleep 1000")]).expect(
+fn last_command_waits_for_the_drivers_that_end() {
+    let driver = ("singleton_driver_slow", "sleep 100; touch ended");
+    for last in ["eventually_a", "finally_a"] {
+        harness("", &[driver, (last, "test -e ended")]).expect(
+            RUN,
+            0,
+            &[&format!("command 2 0 tests/{last}")],
+        );
+    }
+    let late = ("singleton_driver_slow", "sleep 100; exit 1");
+    harness("", &[late, ("eventually_a", "true")]).expect(
         RUN,
         1,
-        &["the test command `tests/eventually_a` has not ended"],
+        &["`tests/singleton_driver_slow` exited with code 1"],
     );
+}
+
+fn command_that_ends_without_faults_must_not_hang() {
+    let hangs = "test -e once && exec sleep 100000; touch once";
+    harness("", &[("serial_driver_a", hangs)]).expect(
+        RUN,
+        1,
+        &["`tests/serial_driver_a` hangs", "`sleep`"],
+    );
+    let texts = ["`tests/eventually_a` has not ended", "raise `recovery`"];
+    harness("", &[("eventually_a", "sleep 100000")]).expect(RUN, 2, &texts);
+    let endless = [
+        ("parallel_driver_a", "sleep 100000"),
+        ("eventually_a", "true"),
+    ];
+    harness("", &endless).expect(RUN, 2, &["`tests/parallel_driver_a` never ended by itself"]);
+}
+
+fn missing_program_of_a_command_convicts_nobody() {
+    harness("", &[("eventually_a", "no-such-tool")]).expect(RUN, 2, &["no-such-tool` is missing"]);
+}
+
+fn sweep_is_unknown_if_its_commands_notice_no_control() {
+    let texts = ["did not notice that all data was erased"];
+    let folder = harness("", &[("eventually_a", "true")]);
+    folder.expect("sweep test.toml --seeds 0..2", 2, &texts);
+    folder.expect("run test.toml --controls", 2, &texts);
+    folder.expect(RUN, 0, &[]);
 }
 
 fn command_stops_the_faults_for_a_while() {
@@ -204,7 +232,10 @@ pub(crate) fn all() -> Vec<Trial> {
         line_that_cannot_be_read_is_no_pass,
         fault_aims_at_a_sometimes_and_spares_the_driver,
         failing_command_is_found_by_a_sweep_and_shrinks,
-        eventually_kills_the_drivers_and_finally_waits_for_them,
+        last_command_waits_for_the_drivers_that_end,
+        command_that_ends_without_faults_must_not_hang,
+        missing_program_of_a_command_convicts_nobody,
+        sweep_is_unknown_if_its_commands_notice_no_control,
         command_stops_the_faults_for_a_while,
         history_of_a_driver_is_checked,
         folder_without_a_known_prefix_is_refused,

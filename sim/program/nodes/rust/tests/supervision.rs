@@ -39,6 +39,16 @@ fn store(script: &str) -> Folder {
     folder
 }
 
+/// The same with a server that says that it is ready before its script runs.
+fn started(script: &str) -> Folder {
+    let folder = store(&format!("echo up; {script}"));
+    let text = folder
+        .read("store.toml")
+        .replace("client.http", "nodes.store.ready = 'up'\nclient.http");
+    write(&folder, "store.toml", &text);
+    folder
+}
+
 fn write(folder: &Folder, name: &str, text: &str) {
     fs::write(folder.0.path().join(name), text).expect("the file is written");
 }
@@ -102,7 +112,7 @@ impl Driver for Idle {
 }
 
 fn failure_that_does_not_repeat_is_unknown() {
-    let folder = store("cat {{ folder }}/runs; exit 1");
+    let folder = started("cat {{ folder }}/runs; exit 1");
     let (runs, file) = (
         folder.0.path().join("runs"),
         folder.0.path().join("store.toml"),
@@ -156,7 +166,7 @@ fn trace_shows_system_calls_on_request_and_keeps_the_digest() {
 }
 
 fn results_of_another_version_of_a_script_are_noticed() {
-    let folder = store("cd {{ folder }}; . ./start.sh");
+    let folder = started("cd {{ folder }}; . ./start.sh");
     let sweep = |seeds, file| format!("sweep store.toml --seeds {seeds} --json {file} --resume");
     write(&folder, "start.sh", "exit 3");
     folder.expect(&sweep("0..1", "old.jsonl"), 1, &[]);

@@ -31,7 +31,11 @@ fn checks_compare_servers_and_lives() {
 }
 
 fn check_that_never_matches_or_has_no_group_tests_nothing() {
-    logging("other", r"agree.mine = 'says (\w+)'").expect(RUN, 2, &["`mine` does not occur"]);
+    logging("other", r"agree.mine = 'says (\w+)'").expect(
+        RUN,
+        2,
+        &["`agree.mine` matches no line"],
+    );
     logging("says 1", "agree.mine = 'says'").expect(RUN, 3, &["store.toml:", "in groups"]);
     logging("says x", r"never_less.mine = 'says (\w+)'").expect(RUN, 2, &["needs a whole number"]);
 }

@@ -319,12 +319,16 @@ fn setup_comes_before_the_operations_and_a_step_starts_a_new_server() {
     assert!(!trace.contains("e1 is ready"), "{trace}");
 }
 
-fn server_that_exits_or_is_never_ready_fails_with_its_log() {
-    let texts = ["keeps_running", "exited with code 4", "last words"];
-    store(&[("server serve", "server exit 4")]).expect(RUN, 1, &texts);
-    store(&[("server serve", "server exit 0")]).expect(RUN, 1, &["stay in the foreground"]);
+fn server_that_never_starts_is_unknown_with_its_log() {
+    let texts = [
+        "does not start, even without faults",
+        "exited with code 4",
+        "last words",
+    ];
+    store(&[("server serve", "server exit 4")]).expect(RUN, 2, &texts);
+    store(&[("server serve", "server exit 0")]).expect(RUN, 2, &["stay in the foreground"]);
     let texts = ["n1 is not ready; it listens at the ports [80]"];
-    store(&[("http = 80", "http = 81")]).expect(RUN, 1, &texts);
+    store(&[("http = 80", "http = 81")]).expect(RUN, 2, &texts);
 }
 
 const VALUE: &str = "json['values'][0]";
@@ -552,7 +556,7 @@ pub(crate) fn all() -> Vec<Trial> {
         client_program_stands_in_for_requests,
         write_that_times_out_has_an_unknown_outcome,
         setup_comes_before_the_operations_and_a_step_starts_a_new_server,
-        server_that_exits_or_is_never_ready_fails_with_its_log,
+        server_that_never_starts_is_unknown_with_its_log,
         request_that_does_not_work_is_named_with_its_response,
         seed_without_evidence_passes_if_the_requests_work,
         response_that_is_not_understood_fails_if_the_requests_work,

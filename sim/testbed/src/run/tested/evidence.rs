@@ -39,7 +39,7 @@ impl Tested {
             Scope::Sweep => self.add_generated_faults(setup, &mut claims),
             _ => self.add_faults(&mut claims),
         }
-        self.add_guarantees(setup, scope, &mut claims);
+        self.add_guarantees(scope, &mut claims);
         self.add_events(setup, scope, &mut claims);
         self.properties.add_claims(&mut claims);
         let expect = &setup.expect;
@@ -132,16 +132,13 @@ impl Tested {
         }
     }
 
-    fn add_guarantees(&self, setup: &Setup, scope: Scope, claims: &mut Claims) {
+    fn add_guarantees(&self, scope: Scope, claims: &mut Claims) {
         for off in &self.disabled {
             claims.add(
                 ClaimKind::Enabled,
                 off.guarantee,
                 Evidence::Lacking(off.text.clone()),
             );
-        }
-        if scope == Scope::Sweep {
-            self.add_suspended_bounds(setup, claims);
         }
         for count in &self.guarantees {
             let lack = match scope {
