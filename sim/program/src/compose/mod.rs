@@ -140,6 +140,17 @@ impl Project {
         }
     }
 
+    /// The same for whole lines of a log, which the steps of a failure and its trace show.
+    pub(crate) fn conceal_in_log(&self, lines: Vec<u8>) -> Vec<u8> {
+        let text = String::from_utf8_lossy(&lines);
+        let concealed = self.file.used.values.conceal_secrets(&text);
+        if concealed == text {
+            lines
+        } else {
+            concealed.into_bytes()
+        }
+    }
+
     /// Tells each service which parts of its writable bind mounts another node has too.
     fn find_shared_mounts(&mut self) {
         let mut binds = Vec::new();

@@ -16,6 +16,8 @@ const SECRET_NAMES: [&str; 8] = [
 ];
 /// A shorter value occurs in any text by chance.
 const SHORTEST: usize = 4;
+/// A value of letters and digits that is so long is taken for a password, whatever its name.
+const SHORTEST_RANDOM: usize = 8;
 
 /// The value of each variable that a project has used, with its name.
 #[derive(Default)]
@@ -27,13 +29,30 @@ fn is_secret(name: &str, value: &str) -> bool {
         .split_once("://")
         .is_some_and(|(_, rest)| rest.contains('@'));
     let is_setting = ["PWD", "OLDPWD"].contains(&&*name) || ["true", "false"].contains(&value);
-    has_password || !is_setting && SECRET_NAMES.iter().any(|part| name.contains(part))
+    let has = |kind: fn(&u8) -> bool| value.as_bytes().iter().any(kind);
+    let looks_random = value.len() >= SHORTEST_RANDOM
+        && has(u8::is_ascii_digit)
+        && has(u8::is_ascii_alphabetic)
+        && !value.contains(['/', ':', ' ']);
+    has_password
+        || !is_setting && (looks_random || SECRET_NAMES.iter().any(|part| name.contains(part)))
 }
 
 impl Values {
     pub(super) fn add(&self, name: &str, value: &str) {
         let all = &mut *self.0.lock().unwrap_or_else(PoisonError::into_inner);
         all.extend((!value.is_empty()).then(|| (value.to_owned(), name.to_owned())));
+    }
+
+    /// Adds a variable of a container if it has its value from another, as in `DB_PASSWORD: ${P}`. Its name may tell more.
+    pub(super) fn add_derived(&self, name: &str, value: &str) {
+        let all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut from = all.range((value.to_owned(), String::new())..);
+        let is_known = from.next().is_some_and(|(known, _)| known == value);
+        drop(all);
+        if is_known {
+            self.add(name, value);
+        }
     }
 
     /// Replaces the values that `counts` chooses by name, value and offset. Of several at one place the longest goes.

@@ -229,6 +229,10 @@ impl Reader<'_> {
         for (name, value) in pairs {
             let value = value.or_else(|| self.file.variable(&name));
             self.file.spend(value.as_ref().map_or(0, String::len))?;
+            self.file
+                .used
+                .values
+                .add_derived(&name, value.as_deref().unwrap_or_default());
             service.environment.extend(value.map(|value| (name, value)));
         }
         Ok(())

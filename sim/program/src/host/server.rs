@@ -313,7 +313,7 @@ impl Server {
             }
         }
         if let Some(hosted) = self.hosted.as_mut().filter(|_| !lines.is_empty()) {
-            hosted.log.add(lines);
+            hosted.log.add(self.system.conceal_in_log(lines));
         }
     }
 }

@@ -107,6 +107,14 @@ fn first_byte(
 }
 
 impl Description {
+    /// Lines of a log without the secrets of its compose file.
+    pub(crate) fn conceal_in_log(&self, lines: Vec<u8>) -> Vec<u8> {
+        match &self.composed {
+            Some(composed) => composed.project.conceal_in_log(lines),
+            None => lines,
+        }
+    }
+
     pub(crate) fn new(
         source: &Source,
         (options, composed): (Options, Option<Composed>),
