@@ -76,7 +76,7 @@ pub(super) struct ReplayArgs {
     #[arg(long, hide = true, conflicts_with_all = ["trace", "html", "history"])]
     digest: bool,
     /// Tell the tracer of `run --check-determinism` which step is running.
-    #[arg(long, hide = true, requires = "digest")]
+    #[arg(long, hide = true)]
     announce_steps: bool,
     /// The backend that runs the nodes.
     #[arg(long, default_value = "world", value_parser = super::run::backends())]

@@ -337,6 +337,8 @@ impl Machine {
             self.look_up(to_base, to, false)?,
         );
         let source = from.real()?;
+        // After `EXDEV`, `mv` would copy all that is in it, and remove that.
+        self.overlay.0.ledger().check_unmounted(&from.path)?;
         self.overlay
             .0
             .ledger()
