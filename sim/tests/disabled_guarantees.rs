@@ -161,10 +161,6 @@ fn starved_client_is_found_with_short_timeouts_and_sessions() {
     ] {
         let with = |bug| summary(&scenario("raft", 3, &format!("{bug}\noptions.{option}")));
         assert_eq!(with("").first_failing, None, "{option}");
-        assert!(
-            with("").gaps.iter().all(|gap| gap.name != "available"),
-            "{option}"
-        );
         let failure = format!("{:?}", with("bug = 'starves_clients'").first_failing);
         assert!(failure.contains("available"), "{option}: {failure}");
     }

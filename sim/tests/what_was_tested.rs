@@ -244,7 +244,7 @@ fn guarantees_of_a_mode_convict_their_controls() {
         "{text}"
     );
     assert!(
-        text.contains("`recovers` noticed that the servers were frozen"),
+        text.contains("`recovers`, `available` noticed that the servers were frozen"),
         "{text}"
     );
 }

@@ -46,6 +46,17 @@ fn store_converges_while_its_queues_lose_nothing() {
 }
 
 #[test]
+fn queue_that_is_always_empty_is_no_test_of_its_loss() {
+    let test = || {
+        cluster(false).seeds(0..4).test(async |sim| {
+            sim.drop_queue("n1", "outbox");
+            sleep(secs(1)).await;
+        })
+    };
+    crate::failures::expect_panic(test, &["the `drop_queue` that the test orders"]);
+}
+
+#[test]
 fn dropped_queue_loses_what_waits_and_goes_on() {
     cluster(false).seeds(0..4).test(async |sim| {
         let write = async |key: &str| put("n1".into(), key.into(), "v".into()).await.unwrap();

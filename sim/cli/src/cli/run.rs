@@ -1,5 +1,7 @@
 //! `netsplit run`: runs scenario files.
 
+mod repeated;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{ControlFlow, Range};
 use std::path::PathBuf;
@@ -13,6 +15,7 @@ use netsplit_testbed::run::{Measures, Run, RunOptions, Runnable, Summary, Verdic
 use netsplit_testbed::scenario::scenario_seeds;
 use netsplit_testbed::world::runtime::Backend;
 
+use self::repeated::{NOT_REPEATED, print_repeated, repeat, report_check};
 use super::exit_code::{INVALID, code};
 use super::experiment::{ExperimentArgs, Scenarios, terminal_width};
 use super::{Testbed, ci, determinism, interrupt, one_seed, print, progress, threads};
@@ -27,8 +30,6 @@ use netsplit_search::settings::{Cell, Matrix};
 
 /// Number of scenarios up to which `run` also tells what clients lost, and how writes are replicated.
 const FEW: usize = 3;
-
-const NOT_REPEATED: &str = "interrupted: not all runs were repeated";
 
 /// Failing scenarios whose operations and last steps are shown.
 const EXPLAINED: usize = 5;
@@ -471,55 +472,6 @@ fn make_runs<'a>(
     live.bar.finish_and_clear();
 }
 
-/// Repeats runs in fresh processes. Returns what they show, and the reason if not all were repeated.
-fn repeat(
-    scenarios: &[Box<dyn Runnable>],
-    jobs: &[netsplit_search::Job],
-    runs: &[Run],
-    args: &RunArgs,
-) -> (determinism::Checked, Option<String>) {
-    let (bar, threads) = (progress(jobs.len() as u64), threads(args.jobs));
-    let (guard, done) = (args.guard(), || bar.inc(1));
-    let checked = determinism::check(scenarios, (jobs, runs), args.host, guard, threads, done);
-    let interruption = match &checked.error {
-        _ if interrupt::asked() => Some(NOT_REPEATED.to_owned()),
-        Some(error) => Some(format!("a run could not be repeated: {error}")),
-        None => None,
-    };
-    (checked, interruption)
-}
-
-/// Prints the runs that differed in a fresh process or left the simulation, and fails their scenarios. Their rows were printed before
-/// the check, so they are printed again.
-fn report_check(checked: &determinism::Checked, rows: &mut [(&dyn Runnable, Summary)]) {
-    for finding in &checked.findings {
-        let (place, seed) = finding.job;
-        let (scenario, summary) = &mut rows[place];
-        let why = format!("seed {seed}: {}", finding.text);
-        print(&format!("\n{}, {why}\n", verdict::title(scenario.source())));
-        if finding.fails {
-            summary.add_finding(Verdict::Violated, why);
-        }
-    }
-    if let Some(why) = &checked.untraced {
-        print(&format!(
-            "\nnot checked: whether the code under test uses real clocks, files, sockets or threads; {why}\n"
-        ));
-    }
-    let failing = || checked.findings.iter().filter(|it| it.fails);
-    let failed = (0..rows.len()).filter(|place| failing().any(|it| it.job.0 == *place));
-    let failed: Vec<_> = failed.map(|place| rows[place].clone()).collect();
-    if !failed.is_empty() {
-        let table = verdict::table(&failed);
-        print(&format!(
-            "
-results after the check of determinism:
-{table}
-"
-        ));
-    }
-}
-
 /// Prints which checks have noticed each control. `places` has the index of the scenario of each row.
 fn print_controls(
     rows: &[(&dyn Runnable, Summary)],
@@ -536,16 +488,6 @@ fn print_controls(
             ));
         }
     }
-}
-
-fn print_repeated(runs: usize) {
-    let which = match runs {
-        1 => "the run".to_owned(),
-        _ => format!("each of {runs} runs"),
-    };
-    print(&format!(
-        "\n{which} gave the same digest in a fresh process\n"
-    ));
 }
 
 pub(super) fn print_errors(errors: &[Report]) {

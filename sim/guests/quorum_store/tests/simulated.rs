@@ -68,6 +68,14 @@ fn missing_sync_loses_a_write_under_some_seed() {
 }
 
 #[test]
+#[should_panic(expected = "is not possible")]
+fn queue_of_a_binary_is_a_mistake_of_the_test() {
+    cluster(&[])
+        .seeds(0..1)
+        .test(async |sim| sim.drop_queue("n1", "outbox"));
+}
+
+#[test]
 fn store_is_linearizable() {
     let sim = cluster(&[]).kv_clients(
         async |server, key| http(&server, "GET", &key, "").await,

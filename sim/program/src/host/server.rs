@@ -69,6 +69,7 @@ pub(crate) struct Server {
     /// Its test commands that run, and its health check if that does.
     tests: BTreeMap<CommandId, RunningTest>,
     health_check: Option<CommandId>,
+    failed_health_checks: u64,
     /// Whether it has listened in this life.
     has_listened: bool,
     /// Whether its disk has refused a write or a sync in this life.
@@ -347,6 +348,7 @@ impl Process for Server {
             operations: BTreeMap::new(),
             tests: BTreeMap::new(),
             health_check: None,
+            failed_health_checks: 0,
             has_listened: false,
             phase: Phase::Starting(0),
             hosted: None,

@@ -18,10 +18,9 @@ pub(super) struct Contribution {
 
 impl Contribution {
     pub(super) fn of(setup: &Setup, run: &Run, scope: Scope) -> Contribution {
-        let reason = run
-            .unknown
-            .get(run.missed)
-            .filter(|_| run.ok > 0 || !setup.expect.is_untested(WORKLOAD));
+        let may_be_idle =
+            setup.workload.clients > 0 && run.ok == 0 && setup.expect.is_untested(WORKLOAD);
+        let reason = run.unknown.get(run.missed).filter(|_| !may_be_idle);
         Contribution {
             claims: run.tested.claims(setup, scope),
             unknown: reason.map(|reason| format!("seed {}: {reason}", run.seed)),

@@ -137,7 +137,7 @@ fn failing_command_is_found_by_a_sweep_and_shrinks() {
 }
 
 fn last_command_waits_for_the_drivers_that_end() {
-    let driver = ("singleton_driver_slow", "sleep 100; touch ended");
+    let driver = ("singleton_driver_slow", "sleep 30; touch ended");
     for last in ["eventually_a", "finally_a"] {
         harness("", &[driver, (last, "test -e ended")]).expect(
             RUN,
@@ -145,7 +145,7 @@ fn last_command_waits_for_the_drivers_that_end() {
             &[&format!("command 2 0 tests/{last}")],
         );
     }
-    let late = ("singleton_driver_slow", "sleep 100; exit 1");
+    let late = ("singleton_driver_slow", "sleep 30; exit 1");
     harness("", &[late, ("eventually_a", "true")]).expect(
         RUN,
         1,

@@ -163,7 +163,7 @@ fn compose_file_is_swept_and_its_failure_shrinks_to_a_scenario_that_names_it() {
     let trace = folder.expect(
         "replay compose.yaml --trace",
         0,
-        &["/data hidden", "command 1 0 main/eventually_has_it"],
+        &["/data ${SECRET}", "command 1 0 main/eventually_has_it"],
     );
     let places = [
         "its health check exited with code 0",
@@ -191,6 +191,74 @@ fn compose_file_is_swept_and_its_failure_shrinks_to_a_scenario_that_names_it() {
             && !(small + &folder.read("found.jsonl")).contains("hidden")
     );
     folder.expect("replay small.toml", 1, &["VIOLATED commands_succeed"]);
+    let origin = format!("folder = \\\"{}", folder.0.path().display());
+    assert!(!folder.read("found.jsonl").contains(&origin));
+}
+
+fn results_and_shrunk_files_know_their_variables() {
+    let folder = built();
+    folder
+        .put("compose.yaml", COMPOSE)
+        .put(".env", "SECRET=one");
+    folder.put(
+        "tests/eventually_a",
+        "#!/bin/sh\nserver ask store GET /k0 ''",
+    );
+    let sweep = "sweep compose.yaml --seeds 0..1 --json found.jsonl --resume";
+    folder.expect(sweep, 0, &[]);
+    let scenario = folder.expect("sweep compose.yaml --print-scenario 15", 0, &[]);
+    folder
+        .put("kept.toml", &scenario)
+        .put(".env", "SECRET=other");
+    folder.expect(sweep, 3, &["`SECRET` has changed"]);
+    folder.expect(
+        "run kept.toml",
+        0,
+        &["this has changed: the variable `SECRET`"],
+    );
+    folder.put(".env", "");
+    folder.expect("run kept.toml", 2, &["written with the variable `SECRET`"]);
+}
+
+fn service_that_is_named_like_a_node_keeps_its_name() {
+    let folder = built();
+    let compose = "services:
+  control: {image: store:1}
+  n1: {image: store:1}
+  tester: {image: store:1, command: sleep 1d, volumes: ['./tests:/opt/antithesis/test/v1/main']}
+";
+    let check = "#!/bin/sh\nserver ask control GET /k0 '' && ! server ask n1 GET /k0 ''";
+    folder
+        .put("compose.yaml", compose)
+        .put("tests/singleton_driver_a", check);
+    let scenario = "mode = 'system'\nfault = [{ at = '0s', for = '9s', crash = 'n1' }]\noptions.compose = 'compose.yaml'\nexpect.untested = 'setup'";
+    folder
+        .put("test.toml", scenario)
+        .expect("run test.toml", 0, &["n1 as n1"]);
+    let unsignalled = scenario.replace("expect.untested = 'setup'", "");
+    folder
+        .put("test.toml", &unsignalled)
+        .expect("run test.toml", 2, &["`setup_complete`"]);
+}
+
+fn health_check_has_its_timeout_and_one_that_never_passes_convicts_nobody() {
+    let folder = built();
+    folder.put(
+        "tests/eventually_a",
+        "#!/bin/sh\nserver ask store GET /k0 ''",
+    );
+    let with = |check| {
+        folder.put(
+            "compose.yaml",
+            &COMPOSE.replace("server ask localhost GET /k0 ''", check),
+        )
+    };
+    with("sleep 12, timeout: 30s").expect("run compose.yaml", 0, &[]);
+    with("absent-tool").expect(
+        "run compose.yaml",
+        2,
+        &["its health check", "`absent-tool` is missing"],
+    );
 }
 
 fn scenario_adds_a_workload_and_faults_to_a_compose_file() {
@@ -226,6 +294,9 @@ pub(crate) fn all() -> Vec<Trial> {
         folder_is_an_image_that_shows_nothing_of_the_machine,
         image_comes_from_an_engine_once_and_a_missing_one_has_its_command,
         damaged_layer_is_refused,
+        results_and_shrunk_files_know_their_variables,
+        service_that_is_named_like_a_node_keeps_its_name,
+        health_check_has_its_timeout_and_one_that_never_passes_convicts_nobody,
         compose_file_is_swept_and_its_failure_shrinks_to_a_scenario_that_names_it,
         scenario_adds_a_workload_and_faults_to_a_compose_file,
     ]

@@ -171,11 +171,9 @@ fn date_is_fixed_or_set_and_explains_a_certificate_that_is_not_valid() {
         )
     );
     // Without a complaint, the certificate may be one that nothing uses.
-    operated(
-        &class.replace("certificate verify failed", "a real bug"),
-        NO_FAULTS,
-    )
-    .expect(RUN, 1, &["keeps_running"]);
+    let other = class.replace("certificate verify failed", "another reason");
+    let printed = operated(&other, NO_FAULTS).expect(RUN, 2, &["does not start", "another reason"]);
+    assert!(!printed.contains("cert.pem"), "{printed}");
     operated(&class, NO_FAULTS).expect(
         RUN,
         2,

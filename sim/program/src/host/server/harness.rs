@@ -14,6 +14,8 @@ use crate::system::shared::{Aim, Run, world_time};
 pub(super) const POLL_INTERVAL: Span = Span::millis(50);
 /// The time between two health checks of a server that starts. Docker's interval only delays what waits for it.
 const HEALTH_INTERVAL: Span = Span::millis(500);
+/// After each so many failures in a row it grows by that much, since a check that never passes would be most of the cost of a run.
+const QUICK_HEALTH_CHECKS: u64 = 20;
 /// A container without a health check that has not listened for so long is ready.
 const SILENT_START: Span = Span::secs(5);
 
@@ -147,7 +149,13 @@ impl Server {
             self.symptoms.health = Some(format!("its health check {ending}{cause}"));
             match has_passed {
                 true => self.become_ready(run, out),
-                false => out.arm(Timer::Health, HEALTH_INTERVAL),
+                false => {
+                    self.failed_health_checks += 1;
+                    out.arm(
+                        Timer::Health,
+                        HEALTH_INTERVAL * (1 + self.failed_health_checks / QUICK_HEALTH_CHECKS),
+                    );
+                }
             }
             return true;
         }
