@@ -34,7 +34,7 @@ fn key_that_is_unknown_or_has_no_effect_is_refused() {
         ("expect.rate = '9/s'", "needs a `sweep`"),
         (
             "fault = [{ at = '9s', for = '1s', pause = 'n1' }]",
-            "`pause` of the scenario never struck",
+            "struck 0 of 1 time: the fault phase ended before it was due",
         ),
     ] {
         expect_panic(|| test(cluster(true).settings(keys)), &[text]);
@@ -82,7 +82,7 @@ fn sweep_runs_its_seeds_and_needs_evidence() {
 #[test]
 fn sweep_of_members_that_keep_exiting_proves_nothing() {
     let sim = Sim::new().servers(2, async |_| {}).membership(secs(2));
-    expect_panic(|| sim.sweep(2), &["no view was judged"]);
+    expect_panic(|| sim.sweep(2), &["`views_converge` judged no view"]);
 }
 
 #[test]

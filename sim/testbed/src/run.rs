@@ -50,6 +50,9 @@ use crate::world::event_pairs::EventPairs;
 use crate::world::{FaultRecord, Gauges, GracefulStops, StoppedProcess};
 pub use crate::world::{Observation, Observed, Progress, Stop};
 
+/// Why a run is unknown if its clients have completed nothing.
+pub const NO_OPERATION: &str = "no operation completed, so nothing was checked";
+
 /// Verdict on a run, or on all runs of a scenario. In tables it is `pass`, `UNKNOWN` or `FAIL`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]

@@ -178,7 +178,7 @@ fn death_that_is_too_short_and_loss_that_is_not_tolerated_are_gaps() {
     let tolerating = |percent| format!("{MEMBERS}, tolerated_loss = {percent}");
     assert_eq!(
         gaps(&tolerating(1), lossy),
-        ["workload", "views_converge", "no_false_deaths"]
+        ["workload", "no_false_deaths", "views_converge"]
     );
     assert_eq!(run(&tolerating(1), lossy).1.verdict, Verdict::Unknown);
     assert_eq!(gaps(&tolerating(2), lossy), [""; 0]);

@@ -2,7 +2,7 @@
 
 use netsplit_testbed::run::claims::{ClaimKind, Claims, Ledger, WORKLOAD};
 use netsplit_testbed::run::tested::{Scope, unit_of};
-use netsplit_testbed::run::{Run, Verdict};
+use netsplit_testbed::run::{NO_OPERATION, Run, Verdict};
 use netsplit_testbed::scenario::Setup;
 
 use crate::counted;
@@ -18,9 +18,10 @@ pub(super) struct Contribution {
 
 impl Contribution {
     pub(super) fn of(setup: &Setup, run: &Run, scope: Scope) -> Contribution {
-        let may_be_idle =
-            setup.workload.clients > 0 && run.ok == 0 && setup.expect.is_untested(WORKLOAD);
-        let reason = run.unknown.get(run.missed).filter(|_| !may_be_idle);
+        // A test without clients has a workload only in name.
+        let counts =
+            |reason: &&String| *reason != NO_OPERATION || !setup.expect.is_untested(WORKLOAD);
+        let reason = run.unknown.iter().skip(run.missed).find(counts);
         Contribution {
             claims: run.tested.claims(setup, scope),
             unknown: reason.map(|reason| format!("seed {}: {reason}", run.seed)),

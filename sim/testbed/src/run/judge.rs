@@ -5,7 +5,7 @@ use netsplit::{Mode, NodeId, Span, Time, Violation};
 
 use super::tested::{self, GuaranteeCount, OperationCount, Tested};
 use super::waits::{Requests, fault_times};
-use super::{Run, hints};
+use super::{NO_OPERATION, Run, hints};
 use crate::panics;
 use crate::quality::Service;
 use crate::scenario::{Scenario, Setup};
@@ -275,7 +275,7 @@ fn check(
     unknown.extend(late_convergence(result.converged, setup.expect.within));
     unknown.extend(missing_server(setup, &result.stopped_servers));
     if ok == 0 && setup.workload.clients > 0 && violations.is_empty() {
-        unknown.push("no operation completed, so nothing was checked".into());
+        unknown.push(NO_OPERATION.into());
     }
     let service = is_measured.then(|| {
         waits.of_some_clients = requests.of_some_clients(seed, outages);

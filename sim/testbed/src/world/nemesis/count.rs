@@ -81,13 +81,19 @@ impl FaultSchedule {
                 faults,
                 keys.get(faults[0].spec).copied(),
                 is_written(faults[0].spec),
+                self.ended,
             )
         };
         of_specs.map(of_spec).collect()
     }
 }
 
-fn count(of_spec: &[ScheduledFault], key: Option<&Name>, is_written: bool) -> FaultCount {
+fn count(
+    of_spec: &[ScheduledFault],
+    key: Option<&Name>,
+    is_written: bool,
+    ended: Time,
+) -> FaultCount {
     let first = &of_spec[0];
     let due = of_spec
         .iter()
@@ -108,7 +114,7 @@ fn count(of_spec: &[ScheduledFault], key: Option<&Name>, is_written: bool) -> Fa
         runs: 1,
         due: struck.max(due.count() as u64),
         struck,
-        obstacle: ScheduledFault::why_missed(missed()),
+        obstacle: ScheduledFault::why_missed(missed(), ended),
         is_beyond_fault_model: missed()
             .any(|it| it.obstacle == Some(Obstacle::Unfit(BEYOND_FAULT_MODEL))),
         is_idle: of_spec.iter().all(|it| !it.affected),

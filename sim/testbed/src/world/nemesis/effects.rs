@@ -45,7 +45,8 @@ impl FaultSchedule {
     pub(crate) fn without_effect(&self) -> Vec<String> {
         let of_specs = self.faults.chunk_by(|one, next| one.spec == next.spec);
         let never = of_specs.filter(|faults| faults.iter().all(|fault| !fault.took_effect));
-        never.map(ScheduledFault::why_without_effect).collect()
+        let why = |faults| ScheduledFault::why_without_effect(faults, self.ended);
+        never.map(why).collect()
     }
 
     /// Number of specifications that were due, and never took effect.
@@ -70,9 +71,9 @@ impl FaultSchedule {
 
 impl ScheduledFault {
     /// Why none of the faults of a specification took effect.
-    fn why_without_effect(of_spec: &[ScheduledFault]) -> String {
+    fn why_without_effect(of_spec: &[ScheduledFault], ended: Time) -> String {
         let first = &of_spec[0];
-        let why = ScheduledFault::why_missed(of_spec.iter()).unwrap_or_default();
+        let why = ScheduledFault::why_missed(of_spec.iter(), ended).unwrap_or_default();
         let what = if first.is_step() {
             "[[step]]"
         } else {
@@ -81,9 +82,10 @@ impl ScheduledFault {
         format!("the {what} in line {} never took effect: {why}", first.line)
     }
 
-    /// Why these faults of one specification did not take effect, if there are any.
+    /// Why these faults of one specification did not take effect in a fault phase that has `ended` then, if there are any.
     pub(super) fn why_missed<'a>(
         missed: impl Iterator<Item = &'a ScheduledFault> + Clone,
+        ended: Time,
     ) -> Option<&'static str> {
         let first = missed.clone().next()?;
         let obstacle = missed.clone().filter_map(|fault| fault.obstacle).max();
@@ -91,7 +93,7 @@ impl ScheduledFault {
             "the fault phase ended before the repetitions of `only` were due"
         } else if first.after.is_some() && !missed.clone().any(|fault| fault.is_triggered) {
             "its event did not occur"
-        } else if obstacle.is_none() && first.after.is_some() {
+        } else if obstacle.is_none() && (first.after.is_some() || first.due > ended) {
             "the fault phase ended before it was due"
         } else if obstacle.is_none() {
             "the one before it was still waiting to begin"
