@@ -65,7 +65,7 @@ fn rewrite_that_drops_the_vote_is_found_without_invariants_and_only_if_asked_for
     );
     let found = run(bug, &format!("{expect}\nrewrites = true"));
     assert_eq!(violated(&found), ["rewrite_keeps_state"]);
-    let evidence = &found.violations[0].evidence;
+    let evidence = &found.violations[0].text();
     assert!(evidence.contains("`durable.vote` = Some(n"), "{evidence}");
     assert_eq!(violated(&run(bug, expect)), [""; 0]);
 }

@@ -259,7 +259,7 @@ fn final_reads_are_stale_unless_they_wait_for_convergence() {
 #[test]
 fn evidence_names_the_delay_only_if_the_mode_has_none() {
     let names_delay = |keys| {
-        let evidence = &runs(keys)[0].violations[0].evidence;
+        let evidence = &runs(keys)[0].violations[0].text();
         evidence.contains("set `final_reads_delay`")
     };
     assert!(names_delay(NO_AUDIT));
@@ -272,7 +272,7 @@ fn evidence_asks_for_revisions_only_if_the_store_has_none() {
         let keys = format!(
             "bug = 'skips_writes'\noptions = {{ delay = '0s', hides_revisions = {hides} }}"
         );
-        let evidence = &runs(&keys)[0].violations[0].evidence;
+        let evidence = &runs(&keys)[0].violations[0].text();
         assert_eq!(evidence.contains("without revisions"), hides, "{evidence}");
     }
 }
@@ -339,7 +339,7 @@ fn loss_is_found_before_the_recovery_or_the_workload_overwrites_it() {
 #[test]
 fn replicas_that_never_agree_do_not_recover() {
     for run in runs("options.delay = '0s'\nbug = 'never_gossips'") {
-        let evidence = &run.violations[0].evidence;
+        let evidence = &run.violations[0].text();
         assert_eq!(
             evidence,
             "not recovered 3s after the fault phase: replicas differ"

@@ -35,7 +35,7 @@ fn exceeds(system: &str, faults: &str, limit: &str) -> bool {
     ));
     run.violations
         .iter()
-        .any(|violation| violation.evidence.starts_with("no operation succeeded"))
+        .any(|violation| violation.text().starts_with("no operation succeeded"))
 }
 
 #[test]
@@ -48,7 +48,7 @@ fn outage_counts_while_a_majority_is_healthy_and_the_faults_stay_the_same() {
         ));
         run.violations
             .iter()
-            .any(|it| it.evidence.contains("were healthy and connected"))
+            .any(|it| it.text().contains("were healthy and connected"))
     };
     let leader = "{ at = '2s', for = '3s', crash = 'leader' }";
     assert!(is_violated(leader, "50ms") && !is_violated(leader, "2s"));
@@ -172,7 +172,7 @@ fn forbidden_event_has_time_and_node_of_its_first_occurrence() {
     let violation = &run.violations[0];
     assert!(violation.at < Time::ZERO + Span::secs(1), "{violation}");
     assert!(
-        violation.evidence.contains("1 time, first at n"),
+        violation.text().contains("1 time, first at n"),
         "{violation}"
     );
 }

@@ -150,7 +150,7 @@ fn client_that_fails_at_once_has_the_whole_recovery_timeout() {
 #[test]
 fn failed_recovery_says_that_all_operations_failed() {
     // Three clients, at each millisecond from 0 to 2000.
-    let evidence = &run("3001ms", "get").violations[0].evidence;
+    let evidence = &run("3001ms", "get").violations[0].text();
     assert!(
         evidence.contains("no operation has succeeded, and 6003 failed"),
         "{evidence}"
@@ -159,7 +159,7 @@ fn failed_recovery_says_that_all_operations_failed() {
 
 #[test]
 fn failed_recovery_counts_failures_since_the_last_success() {
-    let evidence = &run("1ms", "put").violations[0].evidence;
+    let evidence = &run("1ms", "put").violations[0].text();
     assert!(
         evidence.contains("since 1.000000s no operation has succeeded, and 6003 failed"),
         "{evidence}"
@@ -244,7 +244,7 @@ fn failed_recovery_names_the_reason_of_a_stop() {
         "options = { fails_for = '5s', server_stops = true }",
         "at = '100ms', for = '100ms', crash = 'n1'",
     );
-    let evidence = &scenario.run(0, Backend::Default).violations[0].evidence;
+    let evidence = &scenario.run(0, Backend::Default).violations[0].text();
     assert!(
         evidence.contains("; n1 stopped while it booted (its lock file exists)"),
         "{evidence}"
@@ -255,6 +255,6 @@ fn failed_recovery_names_the_reason_of_a_stop() {
 fn panic_of_a_view_is_a_violation() {
     let run = run("1ms", "delete");
     assert_eq!(violated(&run), ["no_panic"]);
-    let evidence = &run.violations[0].evidence;
+    let evidence = &run.violations[0].text();
     assert!(evidence.starts_with("the check of a guarantee panicked: no deletes ("));
 }

@@ -246,6 +246,6 @@ fn failure_beyond_the_fault_model_is_a_failure_and_says_so() {
     ";
     let scenario = Scenario::<Raft>::read(&Source::new("a.toml", text)).expect("accepted");
     let run = <dyn Runnable>::run(&scenario, 0, Backend::Default);
-    let evidence = &run.violations.first().expect("all data is lost").evidence;
+    let evidence = &run.violations.first().expect("all data is lost").text();
     assert!(evidence.contains("beyond the fault model"), "{evidence}");
 }

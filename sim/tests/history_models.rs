@@ -104,7 +104,7 @@ fn stale_read_violates_set_which_names_set_full() {
 fn etcd_range_that_omits_acknowledged_key_is_violation() {
     let report = report("etcd_list_loses_key.json", "kv");
     assert!(
-        report.findings().anomalies[0].text.contains("p/b"),
+        report.findings().anomalies[0].evidence.text.contains("p/b"),
         "{report}"
     );
 }

@@ -205,7 +205,7 @@ fn violation_names_flushes_if_two_fill_a_timeout() {
     let evidence = |flush: &str| {
         let rest = format!("disk.flush = \"{flush}\"\nnetwork.latency = \"100ms\"");
         let run = read_valid(&scenario("raft", 3, &rest)).run_inline(0);
-        run.violations[0].evidence.clone()
+        run.violations[0].text()
     };
     assert!(evidence("135ms").ends_with("lower `flush`, or raise `election` under [options]"));
     assert!(!evidence("134ms").contains("flush"));

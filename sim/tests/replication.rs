@@ -543,7 +543,7 @@ fn bounds_pass_and_fail_with_the_measured_figures() {
         let (failed, _, violations) = verdict(format!("{name} = {fails}"));
         assert_eq!((failed, violations.len()), (Verdict::Violated, 1), "{name}");
         assert_eq!(violations[0].broken, name);
-        assert!(violations[0].evidence.contains(evidence), "{violations:?}");
+        assert!(violations[0].text().contains(evidence), "{violations:?}");
         let (expected, is_convicted, _) = verdict(format!("{name} = {fails}\nviolated = '{name}'"));
         assert_eq!((expected, is_convicted), (Verdict::Holds, true), "{name}");
     }

@@ -39,7 +39,7 @@ fn page_shows_violation_and_is_deterministic() {
     let data = data(&page);
     let violation = &data["violations"][0];
     assert_eq!(violation["name"], "committed_is_durable");
-    assert_eq!(violation["evidence"], run.violations[0].evidence.as_str());
+    assert_eq!(violation["evidence"], run.violations[0].text().as_str());
     let command = format!("netsplit replay {} --seed 0 --trace", source.path);
     assert_eq!(data["command"], command.as_str());
     assert!(self::page(&source).1 == page, "the same bytes");

@@ -241,7 +241,7 @@ fn guarantee_is_named_unless_some_run_has_an_operation_for_it() {
 #[test]
 fn evidence_names_a_view_that_leaves_out_writes_without_a_response() {
     let blames_view = |options| {
-        let evidence = &run(MIXED, options).violations[0].evidence;
+        let evidence = &run(MIXED, options).violations[0].text();
         evidence.contains("the view may be the cause")
     };
     assert!(blames_view("view = 'needs_response'"));
@@ -259,10 +259,7 @@ fn view_that_panics_is_a_violation_of_the_run() {
 #[test]
 fn evidence_begins_with_the_violation_whose_time_it_has() {
     let violation = &run(MIXED, "duplicates = true").violations[0];
-    let (first, later) = violation
-        .evidence
-        .split_once('\n')
-        .expect("k0 is not the first");
+    let (first, later) = (&violation.evidence.text, &violation.notes[0]);
     assert!(first.contains(&violation.at.to_string()), "{violation}");
     assert!(later.starts_with("in the whole run: "), "{violation}");
 }

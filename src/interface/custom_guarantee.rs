@@ -28,7 +28,7 @@ use std::sync::Arc;
 
 use crate::kv::Key;
 use crate::process::{Outcome, Protocol};
-use crate::{NegativeControl, NodeId, OpArgs, OpId, Time};
+use crate::{NegativeControl, NodeId, OpArgs, OpId, Time, ViolationKind};
 
 type Check<P> = dyn Fn(&ClientHistory<'_, P>) -> Judgement + Send + Sync;
 type ReadAt<P> = dyn Fn(Key, NodeId) -> Option<<P as Protocol>::Request> + Send + Sync;
@@ -318,6 +318,12 @@ pub struct Judgement {
     /// What the checker has found and its rule allows, such as elements that were delivered twice. The user gets each as a note. A
     /// sentence that ends in a colon and a count, as in `elements that came twice: 3`, is added up with those that say the same.
     pub allowed: Vec<String>,
+    /// What has gone wrong, if the guarantee is violated.
+    pub kind: ViolationKind,
+    /// The key that a violation is about, if it is about one.
+    pub key: Option<String>,
+    /// Further cases of a violation. Each begins a line of its own under the evidence.
+    pub notes: Vec<String>,
 }
 
 /// Whether a history keeps a guarantee.
@@ -340,12 +346,14 @@ pub enum Verdict {
 impl Judgement {
     /// The guarantee holds for this number of judged operations.
     pub fn holds(judged: u64) -> Judgement {
-        let verdict = Verdict::Holds;
         Judgement {
-            verdict,
+            verdict: Verdict::Holds,
             judged,
             lost: Vec::new(),
             allowed: Vec::new(),
+            kind: ViolationKind::WrongAnswer,
+            key: None,
+            notes: Vec::new(),
         }
     }
 
@@ -361,9 +369,7 @@ impl Judgement {
         };
         Judgement {
             verdict,
-            judged,
-            lost: Vec::new(),
-            allowed: Vec::new(),
+            ..Judgement::holds(judged)
         }
     }
 
@@ -372,9 +378,7 @@ impl Judgement {
         let verdict = Verdict::Unknown(why.into());
         Judgement {
             verdict,
-            judged,
-            lost: Vec::new(),
-            allowed: Vec::new(),
+            ..Judgement::holds(judged)
         }
     }
 }

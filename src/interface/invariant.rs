@@ -3,28 +3,9 @@
 //! Invariants read the state of the processes and what is durable on their disks; guarantees to clients are the checkers'
 //! part. They run after every step, so each first tests whether anything that it depends on has changed.
 
-use std::fmt;
-
 use crate::mode::Mode;
 use crate::process::Damage;
-use crate::{Incarnation, NodeId, Time};
-
-/// A violated guarantee or invariant, with evidence.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Violation {
-    /// Name of the checker or invariant.
-    pub broken: &'static str,
-    /// Time of the violation, in world time.
-    pub at: Time,
-    /// Expected and found state, in one or a few lines.
-    pub evidence: String,
-}
-
-impl fmt::Display for Violation {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} at {}: {}", self.broken, self.at, self.evidence)
-    }
-}
+use crate::{Counterexample, Incarnation, NodeId, Subject, ViolationKind};
 
 /// Durable state of one node.
 #[derive(Clone, Copy, Debug)]
@@ -113,6 +94,10 @@ pub trait Invariants<M: Mode>: Default {
 
     /// Checks the cluster once more at the end of the recovery phase, when nothing moves.
     fn after_calm(&mut self, _cluster: &impl Cluster<M>, _found: &mut Vec<InvariantViolation>) {}
+
+    /// Checks a cluster that has not [settled](Mode::settled) when the time for its recovery is over. What it finds is reported in
+    /// place of `recovers`.
+    fn after_timeout(&mut self, _cluster: &impl Cluster<M>, _found: &mut Vec<InvariantViolation>) {}
 }
 
 impl<M: Mode> Invariants<M> for () {
@@ -174,15 +159,24 @@ pub struct InvariantViolation {
     /// Name, one of [`Invariants::NAMES`].
     pub invariant: &'static str,
     /// Expected and found state.
-    pub evidence: String,
+    pub evidence: Counterexample,
 }
 
 impl InvariantViolation {
     /// A violation of the named invariant.
     pub fn new(invariant: &'static str, evidence: String) -> InvariantViolation {
+        let evidence = Counterexample::new(ViolationKind::BrokenInvariant, evidence);
         InvariantViolation {
             invariant,
             evidence,
         }
+    }
+
+    /// Names the servers that it is about, the most suspect first, or its key. A report shows the last steps of the first server.
+    /// Without one, the violation is about the server that has taken the step.
+    #[must_use]
+    pub fn about(mut self, subject: impl Subject) -> InvariantViolation {
+        subject.cite(&mut self.evidence);
+        self
     }
 }

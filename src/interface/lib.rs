@@ -33,6 +33,7 @@ pub mod small_world;
 pub mod sorted;
 pub mod test_node;
 pub mod time;
+pub mod violation;
 
 pub use bench_profile::BenchProfile;
 pub use custom_guarantee::{ClientHistory, ClientOperation, CustomGuarantee, Judgement};
@@ -44,7 +45,7 @@ pub use host::Host;
 pub use host::{FileEvent, MachineEvent};
 pub use id::{FlushId, Incarnation, NodeId, OpId, ProcessId, StreamId, StreamIds};
 pub use injected_bug::{Bug, InjectedBug};
-pub use invariant::{Cluster, DiskView, InvariantViolation, Invariants, Violation};
+pub use invariant::{Cluster, DiskView, InvariantViolation, Invariants};
 pub use kv_protocol::{KvMode, KvProtocol};
 pub use lossy_queue::{LossyQueue, Queue};
 pub use mode::{
@@ -65,3 +66,4 @@ pub use site::Site;
 pub use small_world::SmallWorld;
 pub use sorted::{SortedMap, SortedSet};
 pub use time::{Now, Span, SpanRange, Time};
+pub use violation::{Counterexample, Subject, Violation, ViolationKind};

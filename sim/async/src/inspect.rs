@@ -110,4 +110,12 @@ impl<S: Service> Invariants<Async<S>> for ServiceInvariants<S> {
     ) {
         S::after_step_ready_made(cluster, server, &mut self.memory, found);
     }
+
+    fn after_timeout(
+        &mut self,
+        cluster: &impl Cluster<Async<S>>,
+        found: &mut Vec<InvariantViolation>,
+    ) {
+        S::after_timeout(cluster, found);
+    }
 }

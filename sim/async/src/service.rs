@@ -167,6 +167,9 @@ pub trait Service: Sized + 'static {
     ) {
     }
 
+    /// Checks servers that have not settled in time, as in [`netsplit::Invariants::after_timeout`].
+    fn after_timeout(_cluster: &impl Cluster<Async<Self>>, _found: &mut Vec<InvariantViolation>) {}
+
     /// Whether the servers have converged, as far as they must recover ([`Cluster::is_sound`]), when all operations of the
     /// recovery phase are done; with a [`Service::FINAL_READS_DELAY`], also before the final reads. Like invariants, it reads exposed
     /// state. Default: any state will do.

@@ -1,7 +1,7 @@
 //! Results of checkers.
 
 use netsplit::custom_guarantee::Verdict;
-use netsplit::{Judgement, OpId, Time};
+use netsplit::{Counterexample, Judgement, OpId, Time, ViolationKind};
 
 /// What a checker has found. Any anomaly is a violation; without one, the history is valid unless it is `unknown`.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -41,8 +41,8 @@ pub struct Anomaly {
     pub name: &'static str,
     /// Number of occurrences that were found; a search for cycles may stop at the first.
     pub count: u64,
-    /// The example in one sentence: what was expected, and what was found.
-    pub text: String,
+    /// The example. Only a guarantee cites operations in it, since only the operations of a run have ids.
+    pub evidence: Counterexample,
     /// Indices of the operations that show it.
     pub operations: Vec<usize>,
     /// The cycle among them, if it is one. Each edge begins where the one before it ends.
@@ -80,9 +80,29 @@ impl Anomaly {
     pub fn new(name: &'static str, text: String, operations: Vec<usize>) -> Anomaly {
         Anomaly {
             name,
-            count: 1,
-            text,
             operations,
+            ..Counterexample::new(ViolationKind::Anomaly(name), text).into()
+        }
+    }
+
+    /// The example, with the number of the other occurrences.
+    pub fn counted(&self) -> Counterexample {
+        let mut evidence = self.evidence.clone();
+        if self.count > 1 {
+            evidence.text += &format!("; and {} more like this", self.count - 1);
+        }
+        evidence
+    }
+}
+
+/// One violation of the rule of a guarantee.
+impl From<Counterexample> for Anomaly {
+    fn from(evidence: Counterexample) -> Anomaly {
+        Anomaly {
+            name: "",
+            count: 1,
+            evidence,
+            operations: Vec::new(),
             cycle: Vec::new(),
             lost: Vec::new(),
         }
@@ -91,8 +111,8 @@ impl Anomaly {
 
 impl Findings {
     /// The result for one violation of a guarantee.
-    pub fn violated(text: String) -> Findings {
-        Findings::from_violations(vec![text])
+    pub fn violated(evidence: Counterexample) -> Findings {
+        Findings::from_violations(vec![evidence])
     }
 
     /// The result of a checker that cannot tell, for this reason.
@@ -104,16 +124,16 @@ impl Findings {
     }
 
     /// The result of one rule: its first violation in full, and the number of the others.
-    pub(crate) fn from_violations(violations: Vec<String>) -> Findings {
+    pub(crate) fn from_violations(violations: Vec<Counterexample>) -> Findings {
         Findings::from_rules([violations])
     }
 
     /// The result of several rules, each with its violations: one anomaly for each rule that is violated.
-    pub(crate) fn from_rules(rules: impl IntoIterator<Item = Vec<String>>) -> Findings {
-        let anomaly = |violations: Vec<String>| {
+    pub(crate) fn from_rules(rules: impl IntoIterator<Item = Vec<Counterexample>>) -> Findings {
+        let anomaly = |violations: Vec<Counterexample>| {
             Some(Anomaly {
                 count: violations.len() as u64,
-                ..Anomaly::new("", violations.into_iter().next()?, Vec::new())
+                ..violations.into_iter().next()?.into()
             })
         };
         Findings {
@@ -143,7 +163,10 @@ impl Findings {
     ) {
         self.report(name, example);
         let anomaly = self.anomalies.iter_mut().find(|it| it.name == name);
-        anomaly.into_iter().for_each(|it| it.lost.push(write));
+        if let Some(anomaly) = anomaly {
+            anomaly.evidence.kind = ViolationKind::LostWrite;
+            anomaly.lost.push(write);
+        }
     }
 
     /// Tells the user how often something has happened that the rule allows, unless it never has.
@@ -195,42 +218,84 @@ impl Findings {
         !self.anomalies.is_empty()
     }
 
-    /// The evidence against a guarantee, if it is violated: a line for each anomaly, and then the notes.
-    pub fn evidence(&self) -> Option<String> {
-        let line = |anomaly: &Anomaly| match anomaly.count {
-            ..=1 => anomaly.text.clone(),
-            count => format!("{}; and {} more like this", anomaly.text, count - 1),
-        };
-        let lines = self.anomalies.iter().map(line);
-        let lines = Vec::from_iter(lines.chain(self.notes.iter().cloned()));
-        self.is_violated().then(|| lines.join("\n"))
+    /// The evidence against a guarantee, if it is violated: the first anomaly, and a line for each other and for each note.
+    pub(crate) fn cases(&self) -> Option<(Counterexample, Vec<String>)> {
+        self.cases_from(0)
     }
 
-    /// The evidence, with the first violation of `earliest` at its head, beside the time of that violation. Its lines are moved there, or
-    /// added if the evidence leaves them out.
-    pub(crate) fn evidence_including(&self, earliest: &Findings) -> Option<String> {
-        let (text, earliest) = (self.evidence()?, &earliest.anomalies.first()?.text);
+    /// The same, with the anomaly of this index at the head.
+    fn cases_from(&self, head: usize) -> Option<(Counterexample, Vec<String>)> {
+        let mut cases = Vec::from_iter(self.anomalies.iter().map(Anomaly::counted));
+        let first = (head < cases.len()).then(|| cases.remove(head))?;
+        let others = cases.into_iter().map(|case| case.text);
+        Some((first, others.chain(self.notes.iter().cloned()).collect()))
+    }
+
+    /// The same, with the first violation of `earliest` at the head, which is the one at the time of the violation. It is added if
+    /// these findings leave it out.
+    pub(crate) fn cases_including(
+        &self,
+        earliest: &Findings,
+    ) -> Option<(Counterexample, Vec<String>)> {
+        let earliest = &earliest.anomalies.first()?.evidence;
         let is_abridged =
             self.is_abridged || self.anomalies.iter().any(|anomaly| anomaly.count > 1);
-        Some(if text.starts_with(earliest) {
-            text
-        } else if let Some((before, after)) = text.split_once(&format!("\n{earliest}")) {
-            let (remark, after) = after.split_at(after.find('\n').unwrap_or(after.len()));
-            format!("{earliest}{remark}\n{before}{after}")
-        } else if is_abridged && !text.contains(earliest) {
-            format!("{earliest}\nin the whole run: {text}")
-        } else {
-            text
-        })
+        match self
+            .anomalies
+            .iter()
+            .position(|anomaly| anomaly.evidence == *earliest)
+        {
+            Some(place) => self.cases_from(place),
+            None if is_abridged => {
+                let (first, mut notes) = self.cases()?;
+                notes.insert(0, format!("in the whole run: {first}"));
+                Some((earliest.clone(), notes))
+            }
+            None => self.cases(),
+        }
+    }
+
+    /// Its anomalies and notes as lines, if it has an anomaly.
+    pub fn evidence(&self) -> Option<String> {
+        self.cases().map(lines)
+    }
+
+    /// The verdict on a run, if it has an anomaly. `id` gives the operation with an index.
+    pub fn violation(&self, id: impl Fn(usize) -> Option<OpId>) -> Option<Judgement> {
+        let case = |anomaly: &Anomaly| {
+            let head = format!("{}: {}", anomaly.name, anomaly.counted());
+            let edges = anomaly.cycle.iter();
+            edges.fold(head, |text, edge| {
+                format!("{text}\n  {}: {}", edge.kind, edge.text)
+            })
+        };
+        let (first, others) = self.anomalies.split_first()?;
+        let operations = first.operations.iter().filter_map(|index| id(*index));
+        let mut judgement = Judgement::violated(self.judged, case(first), operations);
+        judgement.kind = first.evidence.kind;
+        judgement.key.clone_from(&first.evidence.key);
+        judgement.lost = self.lost().filter_map(&id).collect();
+        judgement.notes = others.iter().map(case).collect();
+        if !self.ruled_out.is_empty() {
+            let models = self.ruled_out.join(", ");
+            judgement.notes.push(format!("this rules out {models}"));
+        }
+        Some(judgement)
     }
 }
 
-/// The operations of the anomaly are the numbers of the accused ones.
+fn lines((first, notes): (Counterexample, Vec<String>)) -> String {
+    notes
+        .iter()
+        .fold(first.text, |text, note| text + "\n" + note)
+}
+
 impl From<Judgement> for Findings {
     fn from(judgement: Judgement) -> Findings {
         let mut findings = Findings {
             judged: judgement.judged,
             allowed: judgement.allowed,
+            notes: judgement.notes,
             ..Findings::default()
         };
         match judgement.verdict {
@@ -239,10 +304,12 @@ impl From<Judgement> for Findings {
                 evidence,
                 operations,
             } => {
-                let numbers = |all: &[OpId]| all.iter().map(|op| op.0 as usize).collect();
+                let mut evidence =
+                    Counterexample::new(judgement.kind, evidence).about(&operations[..]);
+                evidence.key = judgement.key;
                 findings.anomalies.push(Anomaly {
-                    lost: numbers(&judgement.lost),
-                    ..Anomaly::new("", evidence, numbers(&operations))
+                    lost: judgement.lost.iter().map(|op| op.0 as usize).collect(),
+                    ..evidence.into()
                 });
             }
             Verdict::Unknown(why) => findings.unknown = Some(why),
@@ -257,11 +324,11 @@ mod tests {
     use super::*;
 
     fn rules(rules: &[&[&str]]) -> Findings {
-        Findings::from_rules(
-            rules
-                .iter()
-                .map(|rule| rule.iter().map(ToString::to_string).collect()),
-        )
+        Findings::from_rules(rules.iter().map(|rule| {
+            rule.iter()
+                .map(|text| netsplit::counterexample!(WrongAnswer, [], "{text}"))
+                .collect()
+        }))
     }
 
     #[test]
@@ -277,7 +344,7 @@ mod tests {
     #[test]
     fn earliest_violation_is_moved_to_the_head() {
         let whole = rules(&[&["#1"], &["#2\n  why", "#3"], &["#4"]]);
-        let including = |earliest| whole.evidence_including(&rules(&[&[earliest]])).unwrap();
+        let including = |earliest| lines(whole.cases_including(&rules(&[&[earliest]])).unwrap());
         assert_eq!(
             including("#2\n  why"),
             "#2\n  why; and 1 more like this\n#1\n#4"
@@ -288,7 +355,7 @@ mod tests {
     #[test]
     fn earliest_violation_is_added_only_if_it_is_left_out() {
         let including =
-            |whole: &Findings, earliest| whole.evidence_including(&rules(&[earliest])).unwrap();
+            |whole: &Findings, earliest| lines(whole.cases_including(&rules(&[earliest])).unwrap());
         let (whole, text) = (
             rules(&[&["#1"], &["#2", "#3", "#4"]]),
             "#1\n#2; and 2 more like this",

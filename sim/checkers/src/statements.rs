@@ -1,6 +1,6 @@
 //! Checks on what servers say of themselves, across servers and lives. Most bugs act without any client seeing it, and show here.
 
-use netsplit::{InvariantViolation, NodeId, SortedMap, SortedSet};
+use netsplit::{InvariantViolation, NodeId, SortedMap, SortedSet, counterexample};
 
 /// All servers, in all lives, report one value for a key.
 pub const ONE_VALUE: &str = "one_value";
@@ -79,13 +79,11 @@ impl Statements {
     ) -> Result<(), InvariantViolation> {
         let subject = (check.to_owned(), key);
         let violation = |invariant, before: String| {
-            Err(InvariantViolation::new(
-                invariant,
-                format!(
-                    "{server} reports {value} for {}, and {before}",
-                    name(&subject)
-                ),
-            ))
+            let text = format!(
+                "{server} reports {value} for {}, and {before}",
+                name(&subject)
+            );
+            InvariantViolation::new(invariant, text).about(server)
         };
         if rule == Rule::OneValue {
             return match self
@@ -94,7 +92,7 @@ impl Statements {
                 .or_insert((value.clone(), server))
             {
                 (first, by) if *first != value => {
-                    violation(ONE_VALUE, format!("{by} has reported {first}"))
+                    Err(violation(ONE_VALUE, format!("{by} has reported {first}")).about(*by))
                 }
                 _ => Ok(()),
             };
@@ -106,15 +104,15 @@ impl Statements {
             .insert(server, (value.clone(), life, rule));
         match (rule, before) {
             (Rule::OneOwnValue, Some((before, ..))) if before != value => {
-                violation(ONE_VALUE, format!("it has reported {before}"))
+                Err(violation(ONE_VALUE, format!("it has reported {before}")))
             }
             (Rule::NeverLess, Some((before, then, _)))
                 if then != life && value.parse::<i128>().ok() < before.parse().ok() =>
             {
-                violation(
+                Err(violation(
                     NEVER_LESS,
                     format!("it had reported {before} before its restart"),
-                )
+                ))
             }
             _ => Ok(()),
         }
@@ -129,8 +127,7 @@ impl Statements {
     }
 
     /// How the last reports of these servers differ, if they do. One that has reported nothing differs from those of its class that have.
-    /// The text begins with [`AGREE`].
-    pub fn disagreement(&self, servers: &[NodeId]) -> Option<String> {
+    pub fn disagreement(&self, servers: &[NodeId]) -> Option<InvariantViolation> {
         self.last.iter().find_map(|(subject, last)| {
             let reported = |server: &NodeId| {
                 let (value, _, rule) = last.get(server)?;
@@ -154,20 +151,19 @@ impl Statements {
                         Some(value) => format!("{value} at {server}"),
                         None => format!("nothing at {server}, which has never reported it"),
                     });
-                    format!(
-                        "{AGREE}: {} ends as {}",
-                        name(subject),
-                        Vec::from_iter(each).join(", ")
-                    )
+                    let each = Vec::from_iter(each).join(", ");
+                    let servers = Vec::from_iter(values.iter().map(|(server, _)| *server));
+                    InvariantViolation {
+                        invariant: AGREE,
+                        evidence: counterexample!(
+                            ReplicasDiffer,
+                            [servers[..]],
+                            "{} ends as {each}",
+                            name(subject)
+                        ),
+                    }
                 })
         })
-    }
-}
-
-/// Gives a failed recovery the name [`AGREE`] if a [disagreement](Statements::disagreement) is all that it has waited for.
-pub fn name_disagreement(violation: &mut netsplit::Violation) {
-    if let Some((_, evidence)) = violation.evidence.split_once(&format!(": {AGREE}: ")) {
-        (violation.broken, violation.evidence) = (AGREE, evidence.to_owned());
     }
 }
 

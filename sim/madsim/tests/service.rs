@@ -237,7 +237,7 @@ fn panic_of_a_task_is_a_violation_of_its_node() {
     assert_eq!(violation.broken, "no_panic");
     assert_eq!(violation.at.as_nanos() / 10_000_000, 100);
     let expected = "n1 panicked: a task fails (";
-    assert!(violation.evidence.starts_with(expected), "{violation}");
+    assert!(violation.text().starts_with(expected), "{violation}");
 }
 
 /// A service whose clients each send one datagram, and panic later.

@@ -106,7 +106,7 @@ impl Reports {
             {
                 lacks.extend(&report.unsupported_calls);
                 // Every runtime misses some of these files, so one counts only if the log complains of it.
-                let is_named = |path: &&String| violation.evidence.contains(path.as_str());
+                let is_named = |path: &&String| violation.evidence.log.contains(path.as_str());
                 lacks.extend(report.missing_files.iter().filter(is_named));
             }
         }
@@ -144,7 +144,10 @@ impl Reports {
             return;
         }
         let invalid = own.or_else(|| self.code_files.iter().find_map(|it| date.refuses_file(it)));
-        let logs = run.violations.iter().map(|it| &it.evidence);
+        let logs = run
+            .violations
+            .iter()
+            .map(|violation| &violation.evidence.log);
         let why = (logs.chain(&run.unknown)).find_map(|log| date.blame(log, invalid.as_deref()));
         match why {
             Some(why) if run.violations.is_empty() => run.unknown.insert(run.missed, why),
@@ -156,7 +159,7 @@ impl Reports {
                     .iter_mut()
                     .find(|it| STALLS.contains(&it.broken));
                 if let Some((stall, invalid)) = stall.zip(invalid) {
-                    stall.evidence += &format!("\n  if the servers use it: {invalid}");
+                    stall.evidence.text += &format!("\n  if the servers use it: {invalid}");
                 }
             }
         }
@@ -226,6 +229,6 @@ impl Reports {
             run.unknown
                 .extend(trouble.is_none().then(|| NOT_REPEATABLE.to_owned()));
         }
-        (run.violations.iter_mut()).for_each(|violation| violation.evidence += &causes);
+        (run.violations.iter_mut()).for_each(|violation| violation.evidence.text += &causes);
     }
 }

@@ -234,7 +234,7 @@ fn told(run: &Run, trace: &[Entry]) -> String {
     let first = run.violations.first();
     // Operations of later lines, which the page leaves out, would take the place of the faults.
     let evidence = first
-        .and_then(|it| it.evidence.lines().next())
+        .and_then(|it| it.evidence.text.lines().next())
         .unwrap_or_default();
     // Operations and nodes are printed in the same form everywhere.
     let is_separator = |c: char| !c.is_alphanumeric() && c != '#';

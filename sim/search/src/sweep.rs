@@ -198,7 +198,7 @@ impl SeedResult {
                 .map(|found| {
                     (
                         found.broken.to_owned(),
-                        format!("at {}: {}", found.at, found.evidence),
+                        format!("at {}: {}", found.at, found.text()),
                     )
                 })
                 .collect(),

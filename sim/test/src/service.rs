@@ -13,8 +13,8 @@ use netsplit_checkers::statements;
 use netsplit_report::testing::SERVER_ERROR;
 use netsplit_testbed::performance::Performance;
 use netsplit_testbed::random::{Key, Purpose, Stream};
+use netsplit_testbed::run::Session;
 use netsplit_testbed::run::export::Exported;
-use netsplit_testbed::run::{Run, Session};
 use netsplit_testbed::scenario::{Invocation, Scenario};
 use netsplit_testbed::world::director::Orders;
 use netsplit_testbed::world::{RunResult, current_step};
@@ -56,12 +56,6 @@ impl Session<Async<Planned>> for TestRun {
         self.observers
             .iter()
             .for_each(|it| performance.add_sample(it.results()));
-    }
-
-    fn complete(&mut self, _: &Scenario<Async<Planned>>, run: &mut Run) {
-        run.violations
-            .iter_mut()
-            .for_each(statements::name_disagreement);
     }
 }
 
@@ -222,7 +216,11 @@ impl Service for Planned {
     }
 
     fn settled(cluster: &impl Cluster<Async<Self>>) -> Result<(), String> {
-        Reports::disagreement(cluster).map_or(Ok(()), Err)
+        Reports::disagreement(cluster).map_or(Ok(()), |found| Err(found.evidence.text))
+    }
+
+    fn after_timeout(cluster: &impl Cluster<Async<Self>>, found: &mut Vec<InvariantViolation>) {
+        found.extend(Reports::disagreement(cluster));
     }
 
     fn classes(options: &Options) -> Vec<Class> {

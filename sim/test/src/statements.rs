@@ -26,7 +26,9 @@ impl Reports {
         })
     }
 
-    pub(crate) fn disagreement(cluster: &impl Cluster<Async<Planned>>) -> Option<String> {
+    pub(crate) fn disagreement(
+        cluster: &impl Cluster<Async<Planned>>,
+    ) -> Option<InvariantViolation> {
         let run = cluster.up().find_map(|it| it.1.shared_with::<TestRun>())?;
         let servers = cluster.servers().iter().copied();
         let sound = Vec::from_iter(servers.filter(|server| cluster.is_sound(*server)));

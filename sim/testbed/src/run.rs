@@ -32,7 +32,6 @@ use netsplit_checkers::unchecked::Requirement;
 use netsplit_checkers::usage::GuaranteeUsage;
 use serde::{Deserialize, Serialize};
 
-pub use self::cause::{first_case, operations_in};
 pub use self::majority::MajorityOutage;
 pub use self::measure::Measured;
 pub use self::options::{Measures, RunOptions};

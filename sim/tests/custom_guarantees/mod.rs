@@ -53,7 +53,7 @@ fn assert_violates(options: &str, rest: &str, guarantee: &str, words: &str) -> V
             panic!("{options}: {:?} {:?}", run.violations, run.unknown);
         };
         assert_eq!(violation.broken, guarantee, "{violation}");
-        assert!(violation.evidence.contains(words), "{violation}");
+        assert!(violation.text().contains(words), "{violation}");
     }
     runs
 }

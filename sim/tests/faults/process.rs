@@ -501,6 +501,6 @@ fn panic_before_the_first_or_after_the_last_step_is_a_violation() {
         let scenario = read(&format!("options.panics_in = '{function}'"), &[]);
         let run = scenario.unwrap().run(0, Backend::Default);
         assert_eq!(run.violations[0].broken, "no_panic");
-        assert!(run.violations[0].evidence.contains(function));
+        assert!(run.violations[0].text().contains(function));
     }
 }

@@ -67,7 +67,7 @@ fn push_beyond_window_panics() {
         run.violations.first().map(|violation| {
             (
                 violation.broken,
-                violation.evidence.contains("pushes 100 bytes into n1/1"),
+                violation.text().contains("pushes 100 bytes into n1/1"),
             )
         })
     };

@@ -240,38 +240,14 @@ pub(crate) fn may_only_lag(findings: &Findings) -> bool {
 
 /// The verdict on a run with the findings of [`Workload::judge`].
 pub fn judgement(findings: &Findings, is_complete: bool) -> Judgement {
-    let operations = findings.anomalies.iter().flat_map(|it| &it.operations);
-    let mut judgement = match &findings.unknown {
-        _ if findings.is_violated() => {
-            let ids = operations.map(|it| OpId(*it as u32));
-            let mut judgement = Judgement::violated(findings.judged, evidence(findings), ids);
-            judgement.lost = findings.lost().map(|it| OpId(it as u32)).collect();
-            judgement
-        }
+    let violation = findings.violation(|number| Some(OpId(number as u32)));
+    let mut judgement = violation.unwrap_or_else(|| match &findings.unknown {
         // Other seeds may have the evidence that this one lacks, and a run that ends early has a reason of its own.
         Some(why) if is_complete && !findings.lacks_evidence => {
             Judgement::unknown(findings.judged, why)
         }
         _ => Judgement::holds(findings.judged),
-    };
+    });
     judgement.allowed.clone_from(&findings.allowed);
     judgement
-}
-
-/// A line for each kind of anomaly, and for each edge of its cycle.
-pub(crate) fn evidence(findings: &Findings) -> String {
-    let mut lines = Vec::new();
-    for anomaly in &findings.anomalies {
-        let more = match anomaly.count {
-            0 | 1 => String::new(),
-            count => format!("; and {} more like this", count - 1),
-        };
-        lines.push(format!("{}: {}{more}", anomaly.name, anomaly.text));
-        let edges = anomaly.cycle.iter();
-        lines.extend(edges.map(|edge| format!("  {}: {}", edge.kind, edge.text)));
-    }
-    if !findings.ruled_out.is_empty() {
-        lines.push(format!("this rules out {}", findings.ruled_out.join(", ")));
-    }
-    lines.join("\n")
 }

@@ -391,7 +391,7 @@ fn entry_changed_in_place_is_convicted_at_the_end() {
     let mut found = Vec::new();
     run.invariants.after_calm(&run.machines, &mut found);
     assert_eq!(
-        found[0].evidence,
+        found[0].evidence.text,
         "n1 applied entry 2 (b), but n1 applies entry 2 (x)"
     );
 }

@@ -162,12 +162,12 @@ fn of_raft(cluster: ClusterId, violation: &InvariantViolation) -> InvariantViola
         invariant,
         evidence,
     } = violation;
-    let evidence = format!("{cluster}, {invariant}: {evidence}");
+    let text = format!("{cluster}, {invariant}: {evidence}");
     let name = match <RaftInvariants as Invariants<Raft>>::NAMES.contains(invariant) {
         true => "clusters_satisfy_raft",
         false => "replicas_satisfy_raft",
     };
-    InvariantViolation::new(name, evidence)
+    InvariantViolation::new(name, text).about(&evidence.nodes[..])
 }
 
 impl RavelInvariants {

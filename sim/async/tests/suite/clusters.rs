@@ -163,7 +163,7 @@ fn view_that_never_changes_misses_a_crash_and_a_pause() {
             panic!("{found:?}")
         };
         assert_eq!(violation.broken, "dead_detected");
-        assert!(violation.evidence.starts_with("d1 holds d2 alive"));
+        assert!(violation.text().starts_with("d1 holds d2 alive"));
     }
 }
 
@@ -187,7 +187,7 @@ fn death_that_is_too_short_and_loss_that_is_not_tolerated_are_gaps() {
 #[test]
 fn view_with_an_unknown_name_is_explained() {
     let found = run("members = 'db', view = ['db-9']", "").0.violations;
-    assert!(found[0].evidence.contains("`Members` lists `db-9`"));
+    assert!(found[0].text().contains("`Members` lists `db-9`"));
 }
 
 #[test]

@@ -227,7 +227,9 @@ pub(super) fn check(
             }
             (None, _) => "no response".into(),
         };
-        format!(
+        counterexample!(
+            Unavailable,
+            [op],
             "{client} invoked {op} at {invoked_at}, and got {answer}, although no fault excuses that (expected: within {})",
             within(request)
         )

@@ -161,7 +161,7 @@ impl<'a> LossChecker<'a> {
     }
 
     /// The violations of each rule.
-    fn violations(&self) -> [Vec<String>; 4] {
+    fn violations(&self) -> [Vec<Counterexample>; 4] {
         let appends = || self.appends.iter();
         let losses: Vec<Loss> = appends().filter_map(|it| self.find_loss(it)).collect();
         let losses = || losses.iter();
@@ -179,11 +179,13 @@ impl<'a> LossChecker<'a> {
     }
 
     /// Rule 1: an acknowledged append is present until a newer timeline begins.
-    fn lost_without_failover(&self, append: &LogAppend) -> Option<String> {
+    fn lost_without_failover(&self, append: &LogAppend) -> Option<Counterexample> {
         let (acknowledged, timeline) = append.acknowledged()?;
         let branches = self.branches.read_after(append.key, timeline, acknowledged);
         let read = read_without(branches, append, acknowledged, Span::ZERO)?;
-        Some(format!(
+        Some(counterexample!(
+            LostWrite,
+            [append, read],
             "{append}, acknowledged in timeline {timeline}, but then {read} and did not find it in timeline {}: it was lost \
              without a failover",
             read.timeline
@@ -191,7 +193,7 @@ impl<'a> LossChecker<'a> {
     }
 
     /// Rule 1 for the timelines that have taken over an append.
-    fn lost_after_survival(&self, append: &LogAppend) -> Option<String> {
+    fn lost_after_survival(&self, append: &LogAppend) -> Option<Counterexample> {
         let (_, timeline) = append.acknowledged()?;
         let (_, newer) = self.branches.split(append.key, timeline);
         let mut newer = timelines(newer).take_while(|it| !it[0].is_stable(append.value));
@@ -199,7 +201,9 @@ impl<'a> LossChecker<'a> {
             let timeline = branches[0].timeline();
             let found = self.branches.survival(append, timeline)?;
             let read = read_without(branches, append, found, Span::ZERO)?;
-            Some(format!(
+            Some(counterexample!(
+                LostWrite,
+                [append, read],
                 "{append}, which the source returned in timeline {timeline} at {}, but then {read} and did not find it there: it was \
                  lost without a failover",
                 found.at
@@ -238,22 +242,34 @@ impl<'a> LossChecker<'a> {
     }
 
     /// Rule 2: a lost append was recent.
-    fn lost_too_old(&self, loss: &Loss) -> Option<String> {
+    fn lost_too_old(&self, loss: &Loss) -> Option<Counterexample> {
         let window = self.bounds.window;
         let (invoked, replicated) = (loss.append.invoked.at, loss.acknowledged.at + window);
         let (from, until) = loss.present;
         let latest = self.latest.range(from..=until).map(|(_, append)| *append);
         let latest = latest.max_by_key(|append| append.invoked.order);
-        let why = if self.fault_free.contains(invoked, replicated) {
-            format!("although there was no fault until {window} after it was acknowledged")
+        let evidence = if self.fault_free.contains(invoked, replicated) {
+            counterexample!(
+                LostWrite,
+                [loss],
+                "{loss}, although there was no fault until {window} after it was acknowledged"
+            )
         } else if let Some(later) = latest.filter(|append| append.invoked.at > replicated) {
             let age = later.invoked.at.since(loss.acknowledged.at);
-            format!("although {age} later {later}, which was acknowledged before the failover")
+            counterexample!(
+                LostWrite,
+                [loss, later],
+                "{loss}, although {age} later {later}, which was acknowledged before the failover"
+            )
         } else {
             let read = self.read_after_replication(loss)?;
-            format!("although {read} and still found it after {window} without a fault")
+            counterexample!(
+                LostWrite,
+                [loss, read],
+                "{loss}, although {read} and still found it after {window} without a fault"
+            )
         };
-        Some(format!("{loss}, {why}"))
+        Some(evidence)
     }
 
     /// A read that returned a lost append after the replica had a fault-free `window` to receive it.
@@ -269,7 +285,7 @@ impl<'a> LossChecker<'a> {
     }
 
     /// Rule 3: the next response to the client of a lost append reports the loss.
-    fn unreported(&self, loss: &Loss) -> Option<String> {
+    fn unreported(&self, loss: &Loss) -> Option<Counterexample> {
         let client = loss.append.client;
         let responses = self.responses.get(&client)?;
         let is_lost_in = |timeline: u32| {
@@ -288,7 +304,9 @@ impl<'a> LossChecker<'a> {
         let is_excused = report.is_some_and(|it| it.returned.order <= response.returned.order)
             || self.faults.incarnation(client, invoked, returned).is_none();
         (!is_excused).then(|| {
-            format!(
+            counterexample!(
+                LostWrite,
+                [loss, response.op],
                 "{loss}, but the response that {client} received in timeline {} at {returned} ({}) does not report it",
                 response.timeline, response.op
             )
@@ -296,16 +314,19 @@ impl<'a> LossChecker<'a> {
     }
 
     /// Rule 4: no read returns an append that was reported lost, in a timeline that goes on from the report.
-    fn reappeared(&self, append: &LogAppend) -> Option<String> {
+    fn reappeared(&self, append: &LogAppend) -> Option<Counterexample> {
         let report = self.reports.get(&(append.client, append.value))?;
         let mut branches = self.branches.containing(append.key, append.value);
         let read = branches.find_map(|branch| {
             let read = branch.read_with(append.value, report.returned);
             read.filter(|read| self.goes_on_from(report, read.timeline))
         })?;
-        Some(format!(
+        Some(counterexample!(
+            WrongAnswer,
+            [append, report.op, read],
             "{append}, which was reported lost at {} ({}), but then {read} and found it",
-            report.returned.at, report.op
+            report.returned.at,
+            report.op
         ))
     }
 
@@ -321,6 +342,13 @@ impl<'a> LossChecker<'a> {
             branches.iter().any(|branch| branch.contains(append.value))
         };
         timeline == report.timeline || self.appends.iter().filter(is_later).any(is_there)
+    }
+}
+
+impl Subject for Loss<'_> {
+    fn cite(&self, evidence: &mut Counterexample) {
+        self.append.cite(evidence);
+        self.read.cite(evidence);
     }
 }
 

@@ -100,7 +100,7 @@ fn judged(history: &LogHistory, run: FinishedRun<'_>, bounds: Bounds) -> Judged 
 }
 
 /// The violations of each rule.
-fn violations(history: &LogHistory, faults: &FaultLog, bounds: Bounds) -> [Vec<String>; 2] {
+fn violations(history: &LogHistory, faults: &FaultLog, bounds: Bounds) -> [Vec<Counterexample>; 2] {
     let reads_of = |source| {
         let reads = history.reads.iter();
         reads.filter(move |read| read.source == source)
@@ -170,7 +170,7 @@ fn stale_reads(
     reads: &[LogRead],
     delay: Span,
     survival: &dyn Fn(&LogAppend, u32) -> Option<Moment>,
-) -> Vec<String> {
+) -> Vec<Counterexample> {
     let branches = Branches::of(reads);
     let mut violations = Vec::new();
     for append in appends {
@@ -197,7 +197,9 @@ fn stale_reads(
         });
         if let Some((read, survived)) = found {
             let age = read.invoked.at.since(acknowledged.at);
-            violations.push(format!(
+            violations.push(counterexample!(
+                StaleRead,
+                [append, read],
                 "{append}, which was acknowledged at {}, but {age} later {read} and did not find it{survived}",
                 acknowledged.at
             ));

@@ -3,12 +3,10 @@
 use std::fmt::Write;
 
 use netsplit::custom_guarantee::Position;
-use netsplit::{
-    ClientHistory, ClientOperation, CustomGuarantee, Judgement, OpId, Outcome, Protocol,
-};
+use netsplit::violation::Mention;
+use netsplit::{ClientHistory, ClientOperation, CustomGuarantee, Judgement, Outcome, Protocol};
 
 use super::prelude::*;
-use crate::Anomaly;
 use crate::history::Exchange;
 
 /// Most accused operations that get a line under the evidence.
@@ -56,7 +54,7 @@ impl Checker for Custom {
     fn check(&self, histories: &mut CheckerHistories<'_>, _: &FaultLog) -> Findings {
         let mut findings = Findings::from((self.judge)(histories.history, histories.is_complete));
         for anomaly in &mut findings.anomalies {
-            list_operations(anomaly, histories.history);
+            list_operations(&mut anomaly.evidence, histories.history);
         }
         findings
     }
@@ -104,19 +102,15 @@ fn position(moment: Moment) -> Position {
     Position::new(moment.order, moment.at)
 }
 
-/// Adds a line for each accused operation to the text of an anomaly.
-fn list_operations(anomaly: &mut Anomaly, history: AnyHistory<'_>) {
-    let Anomaly {
-        text, operations, ..
-    } = anomaly;
-    operations.sort_unstable();
-    operations.dedup();
-    for &op in operations.iter().take(LISTED) {
-        let line = history
-            .entry(OpId(op as u32))
-            .map(describe)
-            .unwrap_or_else(|| format!("#{op} is no operation of this run"));
+/// Adds a line for each accused operation to the text.
+fn list_operations(evidence: &mut Counterexample, history: AnyHistory<'_>) {
+    let (text, mut operations) = (&mut evidence.text, Vec::from_iter(&mut evidence.operations));
+    operations.sort_by_number(|cited| cited.id.0.into());
+    for cited in operations.iter_mut().take(LISTED) {
+        let unknown = || format!("{} is no operation of this run", cited.id);
+        let line = history.entry(cited.id).map_or_else(unknown, describe);
         text.extend(["\n  ", &line]);
+        cited.mention = Mention::Line(line);
     }
     if operations.len() > LISTED {
         let _ = write!(text, "\n  and {} more", operations.len() - LISTED);

@@ -107,12 +107,16 @@ pub(crate) fn check(calls: &[Call]) -> Findings {
         return Findings::default();
     };
     let writes = acknowledged(lost.len());
-    let text = format!("{writes} lost at the end: {write}, but the last read was {read}");
-    losing(&lost, text)
+    let evidence = counterexample!(
+        LostWrite,
+        [write, read],
+        "{writes} lost at the end: {write}, but the last read was {read}"
+    );
+    losing(&lost, evidence)
 }
 
-fn losing(lost: &[(&Call, &Call)], text: String) -> Findings {
-    let mut findings = Findings::violated(text);
+fn losing(lost: &[(&Call, &Call)], evidence: Counterexample) -> Findings {
+    let mut findings = Findings::violated(evidence);
     let writes = lost.iter().map(|(write, _)| write.op.0 as usize);
     findings.anomalies[0].lost = writes.collect();
     findings
@@ -152,7 +156,9 @@ fn check_crashes(calls: &[Call], server: NodeId, crashes: &[Time]) -> Findings {
             let writes = acknowledged(lost.len());
             return losing(
                 &lost,
-                format!(
+                counterexample!(
+                    LostWrite,
+                    [server, write, read],
                     "{writes} lost in the crash of {server} at {crash}: {write}, but the next read was {read}"
                 ),
             );

@@ -52,7 +52,7 @@ pub(crate) fn check(history: &LogHistory, faults: &FaultLog) -> Findings {
 }
 
 /// The violations of each rule.
-fn violations(history: &LogHistory, faults: &FaultLog) -> [Vec<String>; 6] {
+fn violations(history: &LogHistory, faults: &FaultLog) -> [Vec<Counterexample>; 6] {
     let appends = history.appends.iter();
     let appends: SortedMap<Value, &LogAppend> =
         appends.map(|append| (append.value, append)).collect();
@@ -78,7 +78,7 @@ fn violations(history: &LogHistory, faults: &FaultLog) -> [Vec<String>; 6] {
 }
 
 /// Rule 1: returned values were appended to that log, before, and the append did not fail.
-fn phantom_values(branch: &Branch, appends: &SortedMap<Value, &LogAppend>) -> Vec<String> {
+fn phantom_values(branch: &Branch, appends: &SortedMap<Value, &LogAppend>) -> Vec<Counterexample> {
     let mut violations = Vec::new();
     for ((_, value), read) in branch.new_entries() {
         let why = match appends.get(&value) {
@@ -92,22 +92,28 @@ fn phantom_values(branch: &Branch, appends: &SortedMap<Value, &LogAppend>) -> Ve
             }
             Some(_) => continue,
         };
-        violations.push(format!("{read} and found {value}, but {why}"));
+        violations.push(counterexample!(
+            WrongAnswer,
+            [read, appends.get(&value)],
+            "{read} and found {value}, but {why}"
+        ));
     }
     violations
 }
 
 /// Rule 2: a log holds no value twice.
-fn duplicate_values(branch: &Branch) -> Vec<String> {
+fn duplicate_values(branch: &Branch) -> Vec<Counterexample> {
     branch
         .new_entries()
         .filter(|((position, value), _)| branch.position(*value) != Some(*position))
-        .map(|((_, value), read)| format!("{read} and found {value} twice"))
+        .map(|((_, value), read)| {
+            counterexample!(WrongAnswer, [read], "{read} and found {value} twice")
+        })
         .collect()
 }
 
 /// Rule 3: a log has one branch in each timeline.
-fn forks(branches: &Branches) -> Vec<String> {
+fn forks(branches: &Branches) -> Vec<Counterexample> {
     let mut violations = Vec::new();
     for branches in branches.logs().flat_map(timelines) {
         let Some((first, others)) = branches.split_first() else {
@@ -118,7 +124,9 @@ fn forks(branches: &Branches) -> Vec<String> {
             let (one, other) = (first.longest, other.longest);
             let mut both = one.values.iter().zip(other.values.iter()).zip(1..);
             if let Some(((here, there), place)) = both.find(|((here, there), _)| here != there) {
-                violations.push(format!(
+                violations.push(counterexample!(
+                    WrongAnswer,
+                    [one, other],
                     "{key} has forked in timeline {timeline}: {one} and found {here} at position {place}, but {other} and \
                      found {there} there"
                 ));
@@ -133,7 +141,7 @@ fn reordered_appends(
     log: &[Branch],
     appends: &SortedMap<Value, &LogAppend>,
     faults: &FaultLog,
-) -> Vec<String> {
+) -> Vec<Counterexample> {
     // The appends of each incarnation that are in order, with their positions in the current branch.
     let mut ordered: SortedMap<(NodeId, usize), Vec<(usize, &LogAppend)>> = SortedMap::new();
     let mut violations = Vec::new();
@@ -153,7 +161,9 @@ fn reordered_appends(
             let own = ordered.entry((append.client, incarnation)).or_default();
             match own.last() {
                 Some((_, before)) if append.invoked.order < before.invoked.order => {
-                    violations.push(format!(
+                    violations.push(counterexample!(
+                        WrongAnswer,
+                        [read, append, before],
                         "{read} and found {} before {value}, but {append}, and then {before}",
                         before.value
                     ));
@@ -166,7 +176,7 @@ fn reordered_appends(
 }
 
 /// Rule 5: in one incarnation a client never reads less than before.
-fn non_monotonic_reads(reads: &[LogRead], faults: &FaultLog) -> Vec<String> {
+fn non_monotonic_reads(reads: &[LogRead], faults: &FaultLog) -> Vec<Counterexample> {
     let mut sessions: SortedMap<(Key, NodeId, usize), Vec<&LogRead>> = SortedMap::new();
     for read in reads {
         let (from, until) = (read.invoked.at, read.returned.at);
@@ -180,7 +190,7 @@ fn non_monotonic_reads(reads: &[LogRead], faults: &FaultLog) -> Vec<String> {
 }
 
 /// Checks the reads of a session, each against the longest one that returned before it was invoked.
-fn check_session(reads: &[&LogRead]) -> Vec<String> {
+fn check_session(reads: &[&LogRead]) -> Vec<Counterexample> {
     let extent = |read: &LogRead| (read.timeline, read.values.len());
     let mut by_return: Vec<&LogRead> = reads.to_vec();
     by_return.sort_by_number(|read| read.returned.order);
@@ -196,7 +206,9 @@ fn check_session(reads: &[&LogRead]) -> Vec<String> {
             }
         }
         if let Some(before) = longest.filter(|before| extent(read) < extent(before)) {
-            violations.push(format!(
+            violations.push(counterexample!(
+                StaleRead,
+                [before, read],
                 "a client read less than before: {before} and found {}, then {read} and found {}",
                 describe_extent(before),
                 describe_extent(read)
@@ -211,7 +223,7 @@ fn reordered_by_failover(
     old: &Branch,
     new: &Branch,
     appends: &SortedMap<Value, &LogAppend>,
-) -> Option<String> {
+) -> Option<Counterexample> {
     if old.timeline() == new.timeline() {
         return None;
     }
@@ -224,7 +236,9 @@ fn reordered_by_failover(
     let kept: Vec<_> = kept.collect();
     let pair = kept.windows(2).find(|pair| pair[0].0 > pair[1].0)?;
     let ((_, second, _), (_, first, read)) = (pair[0], pair[1]);
-    Some(format!(
+    Some(counterexample!(
+        WrongAnswer,
+        [old.longest, read],
         "{} and found {first} before {second} in timeline {}, but {read} and found {second} before {first} in timeline {}",
         old.longest,
         old.timeline(),

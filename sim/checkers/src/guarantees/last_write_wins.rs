@@ -150,7 +150,7 @@ struct FinalRead<'a> {
 }
 
 impl FinalRead<'_> {
-    fn check(&self, key_calls: &KeyCalls<'_>) -> Option<String> {
+    fn check(&self, key_calls: &KeyCalls<'_>) -> Option<Counterexample> {
         let (found, seen) = key_calls.observed(self.read)?;
         let returned_at = self.read.returned_at?;
         let is_newer = |write: &&Call| write.written_revision().is_some_and(|it| it > seen);
@@ -169,7 +169,9 @@ impl FinalRead<'_> {
             return None;
         }
         let read = self.read;
-        Some(format!(
+        Some(counterexample!(
+            LostWrite,
+            [write, read],
             "the newest acknowledged write is lost or late: {write}, but the last read was {read}"
         ))
     }

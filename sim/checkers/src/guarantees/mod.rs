@@ -46,8 +46,8 @@ mod unique_ids;
 
 /// The items that checkers are written with.
 mod prelude {
-    pub(super) use netsplit::NegativeControl;
     pub(super) use netsplit::kv::KvCall;
+    pub(super) use netsplit::{Counterexample, NegativeControl, Subject, counterexample};
 
     pub(super) use super::{Bounded, Checker};
     pub(super) use crate::fault_log::{Connectivity, FaultLog, Scope};

@@ -71,7 +71,7 @@ fn check_incarnation(
     server: NodeId,
     mut calls: Vec<&Call>,
     is_excused: impl Fn(&Call, &Call) -> bool,
-    violations: &mut Vec<String>,
+    violations: &mut Vec<Counterexample>,
 ) {
     let mut returns = calls.clone();
     calls.sort_by_number(|call| call.invoked);
@@ -122,7 +122,7 @@ fn has_value(call: &Call) -> bool {
     call.read_value().is_some() || call.written_revision().is_some() && !call.is_delete()
 }
 
-fn violation(server: NodeId, before: &Call, call: &Call) -> String {
+fn violation(server: NodeId, before: &Call, call: &Call) -> Counterexample {
     let key = call.request.key();
     let what = if call.written_revision().is_some() {
         format!("{server} acknowledged a write of {key} whose revision is not newer")
@@ -131,7 +131,11 @@ fn violation(server: NodeId, before: &Call, call: &Call) -> String {
     } else {
         format!("{server} returned a deleted value of {key}")
     };
-    format!("{what}: {before}, then {call}")
+    counterexample!(
+        StaleRead,
+        [server, before, call],
+        "{what}: {before}, then {call}"
+    )
 }
 
 #[cfg(test)]

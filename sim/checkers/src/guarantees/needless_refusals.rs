@@ -208,7 +208,7 @@ impl<'a> Excuses<'a> {
 }
 
 /// The needless refusals of one key.
-fn check_key(requests: &[&LimitedRequest], faults: &FaultLog, limit: Limit) -> Vec<String> {
+fn check_key(requests: &[&LimitedRequest], faults: &FaultLog, limit: Limit) -> Vec<Counterexample> {
     let excuses = Excuses::of(requests, faults, limit.startup, limit.recovery);
     let admissions = Admissions::of(requests, &excuses, limit);
     let mut violations = Vec::new();
@@ -224,7 +224,9 @@ fn check_key(requests: &[&LimitedRequest], faults: &FaultLog, limit: Limit) -> V
         let before = earlier(request.invoked_at, lag);
         let level = admissions.level_with_lag(before, returned_at, limit.rate);
         if level <= u128::from(limit.burst) * ONE {
-            violations.push(format!(
+            violations.push(counterexample!(
+                WrongAnswer,
+                [request.op, request.key],
                 "a request for {} was refused at {returned_at}, where a server may count {} requests above the rate of {} a second, and {} are allowed ({})",
                 request.key,
                 level.div_ceil(ONE),

@@ -57,7 +57,7 @@ pub(crate) fn check(calls: &[Call]) -> Findings {
             }
             Some(_) => continue,
         };
-        return Findings::violated(format!("{call}, but {why}"));
+        return Findings::violated(counterexample!(WrongAnswer, [call], "{call}, but {why}"));
     }
     Findings::default()
 }

@@ -159,8 +159,8 @@ impl<'a> PresenceChecker<'a> {
     }
 
     /// The violations of each rule.
-    fn violations(&self) -> [Vec<String>; 4] {
-        let of = |rule: &dyn Fn(&PresenceResponse, &List) -> Vec<String>| {
+    fn violations(&self) -> [Vec<Counterexample>; 4] {
+        let of = |rule: &dyn Fn(&PresenceResponse, &List) -> Vec<Counterexample>| {
             let reads = self.reads.iter();
             reads.flat_map(|(read, list)| rule(read, list)).collect()
         };
@@ -191,14 +191,16 @@ impl<'a> PresenceChecker<'a> {
     }
 
     /// Rule 3: crashed clients are removed.
-    fn crashed_clients(&self, read: &PresenceResponse, list: &List) -> Vec<String> {
+    fn crashed_clients(&self, read: &PresenceResponse, list: &List) -> Vec<Counterexample> {
         if !self.is_judged(read, self.bounds.gone) {
             return Vec::new();
         }
         let crashed = list.iter().filter_map(|(client, server)| {
             let crashed = self.crash_to_reflect(read, *client)?;
             let age = read.invoked.at.since(crashed);
-            Some(format!(
+            Some(counterexample!(
+                StaleRead,
+                [read.op, server],
                 "{client} crashed at {crashed}, but {age} later {read} still found it at {server}"
             ))
         });
@@ -230,7 +232,7 @@ impl<'a> PresenceChecker<'a> {
     }
 
     /// Rule 4: a client that has been connected for a while is listed, with its server.
-    fn missing_clients(&self, read: &PresenceResponse, list: &List) -> Vec<String> {
+    fn missing_clients(&self, read: &PresenceResponse, list: &List) -> Vec<Counterexample> {
         if !self.is_judged(read, self.bounds.lag) {
             return Vec::new();
         }
@@ -251,7 +253,9 @@ impl<'a> PresenceChecker<'a> {
                 return None;
             }
             let age = read.invoked.at.since(last.returned.at);
-            Some(format!(
+            Some(counterexample!(
+                StaleRead,
+                [last.op, read.op, last.server],
                 "{last} was answered at {}, but {age} later {read} found {client} {}",
                 last.server,
                 place(list, *client)
@@ -281,14 +285,16 @@ impl<'a> PresenceChecker<'a> {
 }
 
 /// Rule 1: no client is listed twice.
-fn duplicate_clients(read: &PresenceResponse, list: &List) -> Vec<String> {
+fn duplicate_clients(read: &PresenceResponse, list: &List) -> Vec<Counterexample> {
     if list.is_sorted_by(|one, next| one.0 < next.0) {
         return Vec::new();
     }
     let mut known: SortedMap<NodeId, NodeId> = SortedMap::new();
     let duplicates = list.iter().filter_map(|(client, server)| {
         let before = known.insert(*client, *server)?;
-        Some(format!(
+        Some(counterexample!(
+            WrongAnswer,
+            [read.op, before, server],
             "{read} found {client} twice: at {before}, and at {server}"
         ))
     });
@@ -296,12 +302,14 @@ fn duplicate_clients(read: &PresenceResponse, list: &List) -> Vec<String> {
 }
 
 /// Rule 2: the reader is listed, with its server.
-fn missing_reader(read: &PresenceResponse, list: &List) -> Option<String> {
+fn missing_reader(read: &PresenceResponse, list: &List) -> Option<Counterexample> {
     let (client, server) = (read.client, read.server);
     if list.contains(&(client, server)) {
         return None;
     }
-    Some(format!(
+    Some(counterexample!(
+        WrongAnswer,
+        [read.op, server],
         "{read} found {client} {}, but it was connected to {server}",
         place(list, client)
     ))

@@ -120,7 +120,9 @@ fn check_median(mut latencies: Vec<Span>, within: Span) -> Findings {
     if *median <= within {
         return Findings::default();
     }
-    Findings::violated(format!(
+    Findings::violated(counterexample!(
+        TooSlow,
+        [],
         "of {count} operations that no fault excuses, half took {median} or more (expected: within {within}, which their messages and flushes need)"
     ))
 }

@@ -125,7 +125,7 @@ fn check_window(
     mut window: Vec<AdmittedRequest>,
     faults: &FaultLog,
     limit: RateLimit,
-) -> Option<String> {
+) -> Option<Counterexample> {
     window.sort_unstable_by_key(|request| (request.returned_at, request.op));
     let duration = |request: &AdmittedRequest| request.returned_at.since(request.invoked_at);
     while let Some(longest) = window.iter().map(duration).max() {
@@ -144,7 +144,7 @@ fn check_bucket(
     longest: Span,
     faults: &FaultLog,
     limit: RateLimit,
-) -> Option<String> {
+) -> Option<Counterexample> {
     let servers = faults.servers().len() as u64;
     let drains = |span: Span| {
         let exact = u128::from(limit.rate) * u128::from(span.as_nanos());
@@ -167,7 +167,9 @@ fn check_bucket(
             let (first, last) = (admitted[0].returned_at, request.returned_at);
             let servers = counted(servers, "server");
             let most = (bound + drains(last.since(first))) / ONE;
-            return Some(format!(
+            return Some(counterexample!(
+                WrongAnswer,
+                [request.key],
                 "{} requests for {} were admitted from {first} to {last}, but {servers} may admit {most}",
                 admitted.len(),
                 request.key,

@@ -245,7 +245,7 @@ impl Read<'_> {
     }
 
     /// Description of the violation that the read does not return a write.
-    fn evidence(&self, write: &Call) -> Option<String> {
+    fn evidence(&self, write: &Call) -> Option<Counterexample> {
         let age = self.call.invoked_at.since(write.returned_at?);
         let key = self.call.request.key();
         let what = match (self.found_nothing, write.is_delete()) {
@@ -257,7 +257,9 @@ impl Read<'_> {
                 format!("a read of {key} returned an older value {age} after a write")
             }
         };
-        Some(format!(
+        Some(counterexample!(
+            StaleRead,
+            [write, self.call],
             "{what} was acknowledged: {write}, then {}",
             self.call
         ))

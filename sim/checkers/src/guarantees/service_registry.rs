@@ -79,6 +79,13 @@ impl fmt::Display for RegistryUpdate {
     }
 }
 
+impl Subject for RegistryUpdate {
+    fn cite(&self, evidence: &mut Counterexample) {
+        self.op.cite(evidence);
+        self.key.cite(evidence);
+    }
+}
+
 /// Read of the registrations under a key.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct RegistryRead {
@@ -101,6 +108,13 @@ impl fmt::Display for RegistryRead {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (client, key, op) = (self.client, self.key, self.op);
         write!(f, "{client} read {key} at {} ({op})", self.invoked.at)
+    }
+}
+
+impl Subject for RegistryRead {
+    fn cite(&self, evidence: &mut Counterexample) {
+        self.op.cite(evidence);
+        self.key.cite(evidence);
     }
 }
 
@@ -268,7 +282,7 @@ impl<'a> RegistryChecker<'a> {
     }
 
     /// Rule 1: returned values were published by that client, under that key, before; and each client is listed once.
-    fn phantom_values(&self) -> Vec<String> {
+    fn phantom_values(&self) -> Vec<Counterexample> {
         let mut violations = Vec::new();
         for read in self.reads() {
             if (read.list.is_genuine_from).is_some_and(|from| from <= read.returned.order) {
@@ -290,7 +304,11 @@ impl<'a> RegistryChecker<'a> {
                     Some(_) if is_duplicate => format!("{client} is listed twice"),
                     Some(_) => continue,
                 };
-                violations.push(format!("{read} and found {client}={value}, but {why}"));
+                violations.push(counterexample!(
+                    WrongAnswer,
+                    [read, update],
+                    "{read} and found {client}={value}, but {why}"
+                ));
             }
         }
         violations
@@ -310,7 +328,7 @@ impl<'a> RegistryChecker<'a> {
     }
 
     /// Rule 2: the values that a watcher reads of one publisher under one key never get older.
-    fn non_monotonic_reads(&self) -> Vec<String> {
+    fn non_monotonic_reads(&self) -> Vec<Counterexample> {
         // For each publisher the last watcher that has read it, its newest update there, and the read of that.
         let mut newest: Vec<Option<(usize, Update<'_>, &RegistryRead)>> =
             vec![None; self.index.publisher_count()];
@@ -348,9 +366,11 @@ impl<'a> RegistryChecker<'a> {
         &self,
         (before, known): (&RegistryRead, &RegistryUpdate),
         (read, update): (&RegistryRead, &RegistryUpdate),
-    ) -> Option<String> {
+    ) -> Option<Counterexample> {
         (!self.was_partitioned(before, read)).then(|| {
-            format!(
+            counterexample!(
+                StaleRead,
+                [before, read, update, known],
                 "{} read an older value of {} than before: {before} and found {}, then {read} and found {}; \
                  {update}, and then {known}",
                 read.client,
@@ -368,7 +388,7 @@ impl<'a> RegistryChecker<'a> {
     }
 
     /// Rule 3: acknowledged updates are returned within the bound.
-    fn stale_reads(&self) -> Vec<String> {
+    fn stale_reads(&self) -> Vec<Counterexample> {
         let mut violations = Vec::new();
         // The update of each publisher that the present read has found.
         let mut found: Vec<Option<Update<'_>>> = vec![None; self.index.publisher_count()];
@@ -424,7 +444,7 @@ impl<'a> RegistryChecker<'a> {
         read: &RegistryRead,
         found: Option<Value>,
         latest: &RegistryUpdate,
-    ) -> Option<String> {
+    ) -> Option<Counterexample> {
         let acknowledged = latest.acknowledged?;
         let (publisher, watcher) = (latest.client, read.client);
         let (since, until) = (earlier(read.invoked.at, self.bounds.lag), read.returned.at);
@@ -434,7 +454,9 @@ impl<'a> RegistryChecker<'a> {
         let age = read.invoked.at.since(acknowledged.at);
         let found = describe(found);
         (!is_excused).then(|| {
-            format!(
+            counterexample!(
+                StaleRead,
+                [latest, read],
                 "{latest}, which was acknowledged at {}, but {age} later {read} and found {found} of {publisher}",
                 acknowledged.at
             )
@@ -442,7 +464,7 @@ impl<'a> RegistryChecker<'a> {
     }
 
     /// Rule 4: the values that a crashed incarnation published are removed within the bound.
-    fn crashed_publishers(&self) -> Vec<String> {
+    fn crashed_publishers(&self) -> Vec<Counterexample> {
         let gone = self.bounds.gone;
         let is_due = |read: &&Read<'_>| read.list.first_crash + gone <= read.invoked.at;
         let reads = self.reads().filter(is_due);
@@ -454,7 +476,11 @@ impl<'a> RegistryChecker<'a> {
     }
 
     /// Checks whether a read that is judged returned an update although its publisher crashed longer than the bound ago.
-    fn check_removal(&self, read: &RegistryRead, update: &RegistryUpdate) -> Option<String> {
+    fn check_removal(
+        &self,
+        read: &RegistryRead,
+        update: &RegistryUpdate,
+    ) -> Option<Counterexample> {
         let publisher = update.client;
         let crashes = self.faults.crashes(publisher);
         let crashed = *crashes.get(incarnation(update, self.faults))?;
@@ -469,14 +495,16 @@ impl<'a> RegistryChecker<'a> {
                 .client_restarted(publisher, since, update.invoked.at);
         let age = read.invoked.at.since(crashed);
         (!is_excused).then(|| {
-            format!(
+            counterexample!(
+                StaleRead,
+                [update, read],
                 "{update} and crashed at {crashed}, but {age} later {read} and still found the value"
             )
         })
     }
 
     /// Rule 5: a value that has vanished does not reappear.
-    fn resurrections(&self) -> Vec<String> {
+    fn resurrections(&self) -> Vec<Counterexample> {
         let mut violations = Vec::new();
         // For each update the first read that found it, and the number of the last one. Reads that repeat a list get no number.
         let mut seen: Vec<Option<(&RegistryRead, usize)>> = vec![None; self.index.update_count()];
@@ -510,13 +538,15 @@ impl<'a> RegistryChecker<'a> {
         &self,
         update: &RegistryUpdate,
         [first, absent, again]: [&RegistryRead; 3],
-    ) -> Option<String> {
+    ) -> Option<Counterexample> {
         let is_in_order = first.returned.order < absent.invoked.order
             && absent.returned.order < again.invoked.order;
         let (publisher, since) = (update.client, earlier(absent.invoked.at, self.bounds.lag));
         let is_excused = || self.is_disturbed([publisher, again.client], since, again.returned.at);
         (is_in_order && !is_excused()).then(|| {
-            format!(
+            counterexample!(
+                WrongAnswer,
+                [first, absent, again],
                 "a value of {publisher} came back without a fault: {first} and found {0}, {absent} and found nothing of \
                  {publisher}, then {again} and found {0}",
                 describe(update.value)

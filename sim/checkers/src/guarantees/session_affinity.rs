@@ -72,7 +72,11 @@ pub(crate) fn check(calls: &[Call], faults: &FaultLog, bounds: Bounds) -> Findin
             violations.extend(known.map(|known| {
                 let age = creation.invoked_at.since(known.invoked_at);
                 let key = creation.request.key();
-                format!("{key} was created anew {age} after a use: {known}, then {creation}")
+                counterexample!(
+                    LostWrite,
+                    [known, creation],
+                    "{key} was created anew {age} after a use: {known}, then {creation}"
+                )
             }));
         }
     }

@@ -67,7 +67,11 @@ pub(crate) fn check(calls: &[Call], linearizable: &[Call], faults: &FaultLog) ->
 }
 
 /// The violations of each rule.
-fn violations(calls: &[Call], linearizable: &[Call], faults: &FaultLog) -> [Vec<String>; 3] {
+fn violations(
+    calls: &[Call],
+    linearizable: &[Call],
+    faults: &FaultLog,
+) -> [Vec<Counterexample>; 3] {
     [
         non_monotonic_sessions(calls, faults),
         ambiguous_revisions(calls),
@@ -76,7 +80,7 @@ fn violations(calls: &[Call], linearizable: &[Call], faults: &FaultLog) -> [Vec<
 }
 
 /// Rule 1: in a session revisions do not decrease.
-fn non_monotonic_sessions(calls: &[Call], faults: &FaultLog) -> Vec<String> {
+fn non_monotonic_sessions(calls: &[Call], faults: &FaultLog) -> Vec<Counterexample> {
     let mut violations = Vec::new();
     for (key, of_key) in by_key(calls) {
         let calls = of_key.calls.into_iter();
@@ -95,7 +99,11 @@ fn non_monotonic_sessions(calls: &[Call], faults: &FaultLog) -> Vec<String> {
                 Some(_) => format!("a write of {key} by {client} is not newer than its session"),
                 None => format!("{client} read an older revision of {key} in one session"),
             };
-            violations.push(format!("{what}: {before}, then {call}"));
+            violations.push(counterexample!(
+                StaleRead,
+                [before, call],
+                "{what}: {before}, then {call}"
+            ));
         }
     }
     violations
@@ -107,7 +115,7 @@ fn session(call: &Call, faults: &FaultLog) -> Option<usize> {
 }
 
 /// Rule 2: all responses that name a revision agree on its value.
-fn ambiguous_revisions(calls: &[Call]) -> Vec<String> {
+fn ambiguous_revisions(calls: &[Call]) -> Vec<Counterexample> {
     let mut firsts: HashMap<(Key, Revision), (&Call, Option<Value>), FxBuildHasher> =
         HashMap::default();
     let mut violations = Vec::new();
@@ -118,7 +126,9 @@ fn ambiguous_revisions(calls: &[Call]) -> Vec<String> {
         let key = call.request.key();
         let (first, other) = *firsts.entry((key, revision)).or_insert((call, value));
         if value != other {
-            violations.push(format!(
+            violations.push(counterexample!(
+                WrongAnswer,
+                [first, call],
                 "revision {revision} of {key} has two values: {first}, and {call}"
             ));
         }
@@ -127,7 +137,7 @@ fn ambiguous_revisions(calls: &[Call]) -> Vec<String> {
 }
 
 /// Rule 3: a linearizable operation never returns an older revision than an earlier response to any client.
-fn revoked_revisions(calls: &[Call], linearizable: &[Call]) -> Vec<String> {
+fn revoked_revisions(calls: &[Call], linearizable: &[Call]) -> Vec<Counterexample> {
     let (all, linearizable) = (by_key(calls), by_key(linearizable));
     let mut violations = Vec::new();
     for (key, key_calls) in linearizable {
@@ -137,7 +147,11 @@ fn revoked_revisions(calls: &[Call], linearizable: &[Call]) -> Vec<String> {
                 Some(_) => format!("a write of {key} is not newer than a revision returned before"),
                 None => format!("a revision of {key} was returned and then revoked"),
             };
-            violations.push(format!("{what}: {before}, then {call}"));
+            violations.push(counterexample!(
+                WrongAnswer,
+                [before, call],
+                "{what}: {before}, then {call}"
+            ));
         }
     }
     violations

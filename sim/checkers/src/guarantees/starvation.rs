@@ -29,7 +29,7 @@ struct Streak {
 #[derive(Default)]
 pub(super) struct Starvation {
     /// Evidence for each time that a client was starved.
-    pub(super) violations: Vec<String>,
+    pub(super) violations: Vec<Counterexample>,
     /// Whether a client waited in vain for the whole bound, but queues can explain that.
     pub(super) is_excused_by_queues: bool,
 }
@@ -97,7 +97,7 @@ fn extended(
 }
 
 impl Streak {
-    fn evidence(&self, within: Span) -> String {
+    fn evidence(&self, within: Span) -> Counterexample {
         let ServedRequest {
             client,
             op,
@@ -105,7 +105,9 @@ impl Streak {
             ..
         } = self.first;
         let (count, waited) = (self.operations, self.waited);
-        format!(
+        counterexample!(
+            Unavailable,
+            [op],
             "{client} invoked {op} at {invoked_at}, and waited {waited} for {count} operations in a row without a success, although no fault excuses that (expected: one within {within})"
         )
     }

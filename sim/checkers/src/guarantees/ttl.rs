@@ -124,7 +124,9 @@ pub(crate) fn check(calls: &[Call], faults: &FaultLog) -> Findings {
         let expired = latest + (ttl + skew) * (1 + (unknown * servers) as u64);
         if call.invoked_at > expired {
             let age = call.invoked_at.since(latest);
-            violations.push(format!(
+            violations.push(counterexample!(
+                StaleRead,
+                [call],
                 "{value} has a time to live of {ttl}, but was read {age} after its last write or renewal: {call}"
             ));
         }

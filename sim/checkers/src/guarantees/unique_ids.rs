@@ -81,16 +81,22 @@ fn check(ids: &[IssuedId]) -> Findings {
 }
 
 /// Rule 1: no two responses return the same id.
-fn duplicate_ids(ids: &[IssuedId]) -> Vec<String> {
+fn duplicate_ids(ids: &[IssuedId]) -> Vec<Counterexample> {
     let found = duplicates(&mut ids.iter().map(|issued| issued.generated.id).enumerate());
     let evidence = |(_, first, again): (_, usize, usize)| {
-        format!("an id was issued twice: {}, and {}", ids[first], ids[again])
+        counterexample!(
+            WrongAnswer,
+            [ids[first].op, ids[again].op],
+            "an id was issued twice: {}, and {}",
+            ids[first],
+            ids[again]
+        )
     };
     found.into_iter().map(evidence).collect()
 }
 
 /// Rule 2: an id requested after a response of the same generator is larger.
-fn decreasing_ids(ids: &[IssuedId]) -> Vec<String> {
+fn decreasing_ids(ids: &[IssuedId]) -> Vec<Counterexample> {
     let mut by_return: Vec<&IssuedId> = ids.iter().collect();
     by_return.sort_by_number(|issued| issued.returned.order);
     let mut by_return = by_return.into_iter().peekable();
@@ -108,7 +114,9 @@ fn decreasing_ids(ids: &[IssuedId]) -> Vec<String> {
         // Rule 1 reports an id that is equal.
         let before = largest.get(&issued.generated.maker);
         if let Some(before) = before.filter(|before| issued.generated.id < before.generated.id) {
-            violations.push(format!(
+            violations.push(counterexample!(
+                WrongAnswer,
+                [before.op, issued.op],
                 "the ids of a generator decreased: {before}, then {issued}"
             ));
         }

@@ -12,7 +12,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use netsplit::kv::{Key, Value, ValueList};
-use netsplit::{NodeId, OpId, ReadFrom};
+use netsplit::{Counterexample, NodeId, OpId, ReadFrom, Subject};
 
 use crate::history::Moment;
 
@@ -138,6 +138,20 @@ pub struct LogResponse {
 }
 
 pub(crate) mod branches;
+impl Subject for LogAppend {
+    fn cite(&self, evidence: &mut Counterexample) {
+        self.op.cite(evidence);
+        self.key.cite(evidence);
+    }
+}
+
+impl Subject for LogRead {
+    fn cite(&self, evidence: &mut Counterexample) {
+        self.op.cite(evidence);
+        self.key.cite(evidence);
+    }
+}
+
 #[cfg(test)]
 pub(crate) mod reference_model;
 #[cfg(test)]

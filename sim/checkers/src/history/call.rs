@@ -4,7 +4,8 @@ use std::fmt;
 use std::ops::Deref;
 
 use netsplit::kv::KvCall;
-use netsplit::{NodeId, OpId, Time};
+use netsplit::violation::Mention;
+use netsplit::{Counterexample, NodeId, OpId, Subject, Time};
 
 /// One operation on a key-value store. Histories leave out operations that certainly failed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -34,17 +35,32 @@ impl Deref for Call {
     }
 }
 
-/// As in `c2 get k3 -> found v7 @12 (#41)`, or `c2 get k3 -> found v7 @12 from n1 (#41)`.
+impl Call {
+    /// As in `c2 get k3 -> found v7 @12`, or `c2 get k3 -> found v7 @12 from n1`.
+    fn description(&self) -> impl fmt::Display {
+        fmt::from_fn(|f| {
+            write!(f, "{} {} -> ", self.client, self.request)?;
+            match self.response {
+                Some(response) => write!(f, "{response}")?,
+                None => f.write_str("no response")?,
+            }
+            self.server
+                .map_or(Ok(()), |server| write!(f, " from {server}"))
+        })
+    }
+}
+
+/// As in `c2 get k3 -> found v7 @12 (#41)`.
 impl fmt::Display for Call {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} {} -> ", self.client, self.request)?;
-        match self.response {
-            Some(response) => write!(f, "{response}")?,
-            None => f.write_str("no response")?,
-        }
-        if let Some(server) = self.server {
-            write!(f, " from {server}")?;
-        }
-        write!(f, " ({})", self.op)
+        write!(f, "{} ({})", self.description(), self.op)
+    }
+}
+
+impl Subject for Call {
+    fn cite(&self, evidence: &mut Counterexample) {
+        evidence.add_operation(self.op, Mention::Inline(self.description().to_string()));
+        self.server.cite(evidence);
+        self.request.key().cite(evidence);
     }
 }

@@ -161,6 +161,7 @@ impl Declared {
             }
             violation_time::locate(self, histories.history, run.faults, &findings)
         });
+        let violation = violation.flatten();
         let (phase_end, counted) = (run.phase_end, findings.judged);
         Ruling {
             violation,

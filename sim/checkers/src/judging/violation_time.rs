@@ -15,30 +15,25 @@ pub(super) fn locate(
     history: AnyHistory<'_>,
     faults: &FaultLog,
     findings: &Findings,
-) -> Violation {
+) -> Option<Violation> {
     let (at, earliest) = match findings.violated_at {
         Some(at) => (at, None),
         None => find(declared, history, faults),
     };
     let profile = &declared.profile;
-    let evidence = match earliest {
-        Some(earliest) if profile.has(Property::ShowsPrefixOnly) => earliest.evidence(),
+    let (evidence, notes) = match earliest {
+        Some(earliest) if profile.has(Property::ShowsPrefixOnly) => earliest.cases(),
         Some(earliest) if !profile.has(Property::ShowsEarliest) => {
-            findings.evidence_including(&earliest)
+            findings.cases_including(&earliest)
         }
-        _ => findings.evidence(),
-    };
-    let mut evidence = evidence.unwrap_or_default();
-    let has_bound = profile.fault_free_time > Span::ZERO;
-    if has_bound && let Some(hint) = faults.queue_drops.hint(at) {
-        evidence.extend(["\n", &hint]);
+        _ => findings.cases(),
+    }?;
+    let mut violation = Violation::new(declared.name, at, evidence);
+    violation.notes = notes;
+    if profile.fault_free_time > Span::ZERO {
+        violation.notes.extend(faults.queue_drops.hint(at));
     }
-    let broken = declared.name;
-    Violation {
-        broken,
-        at,
-        evidence,
-    }
+    Some(violation)
 }
 
 /// The time at which a history first violates a guarantee that it violates as a whole, and the findings until then.

@@ -131,12 +131,12 @@ impl Project {
 
     /// Replaces passwords and the like in a result, which quotes the commands and logs of guests.
     pub(crate) fn conceal_secrets(&self, run: &mut Run) {
-        let evidence = run
-            .violations
-            .iter_mut()
-            .map(|violation| &mut violation.evidence);
-        for text in evidence.chain(&mut run.unknown) {
-            *text = self.file.used.values.conceal_secrets(text);
+        let concealed = |text: &str| self.file.used.values.conceal_secrets(text);
+        for violation in &mut run.violations {
+            violation.rewrite(concealed);
+        }
+        for reason in &mut run.unknown {
+            *reason = concealed(reason);
         }
     }
 

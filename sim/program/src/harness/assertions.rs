@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Display;
 
-use netsplit::{NodeId, Span, Violation};
+use netsplit::{Counterexample, NodeId, Span, Violation};
 use netsplit_testbed::Source;
 use netsplit_testbed::run::Run;
 use netsplit_testbed::run::claims::{ClaimKind, Evidence};
@@ -295,14 +295,12 @@ impl Assertions {
                 report.model().name,
                 report.guarantee()
             );
-            let evidence = lines.fold(head, |text, line| {
+            let text = lines.fold(head, |text, line| {
                 text + "\n  " + &printable(line, LONGEST_DETAILS)
             });
-            run.violations.push(Violation {
-                broken: HISTORY,
-                at: run.ended,
-                evidence,
-            });
+            let evidence = Counterexample::new(anomaly.evidence.kind, text);
+            run.violations
+                .push(Violation::new(HISTORY, run.ended, evidence));
             anomaly.name.clone_into(&mut run.cause);
         }
         let unknown = findings

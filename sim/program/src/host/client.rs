@@ -14,6 +14,7 @@ use std::sync::Arc;
 use netsplit::hash::mix;
 use netsplit::{
     Config, Damage, Incarnation, Input, NodeId, Now, OpId, Outbox, Outcome, Process, Span,
+    counterexample,
 };
 use netsplit_supervisor::Arrival;
 use netsplit_testbed::random::{Key, Purpose, Stream};
@@ -265,7 +266,12 @@ impl Client {
             if let Some(examples) = &mut run.evidence.examples {
                 examples.invalid = name.zip(Some(format!("to `{}` {why}", self.sent)));
             }
-            let evidence = format!("{me} does not understand the response{}: {why}", asked());
+            let evidence = counterexample!(
+                WrongAnswer,
+                [],
+                "{me} does not understand the response{}: {why}",
+                asked()
+            );
             run.fail(VALID_RESPONSE, evidence);
             Outcome::Unknown
         });

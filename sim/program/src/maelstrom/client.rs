@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use netsplit::{
     Config, Damage, Incarnation, Input, NodeId, Now, OpId, OpKind, Outbox, Outcome, Process, Span,
+    counterexample,
 };
 use netsplit_histories::Datum;
 use netsplit_testbed::random::{Key, Purpose, Stream};
@@ -211,7 +212,9 @@ impl Client {
             }
             Err(expected) => {
                 let (op, request) = (open.op, &open.request);
-                let what = format!(
+                let what = counterexample!(
+                    WrongAnswer,
+                    [op],
                     "{from} sent a wrong reply to `{kind}` (expected: {expected})\n  {op} {request}\n  {reply}"
                 );
                 session.fail(VALID_REPLY, what);

@@ -203,7 +203,7 @@ impl run::Session<Maelstrom> for Session {
                 let line = last
                     .iter()
                     .map(|last| format!("\n  the last `{kind}`: {last}"));
-                violation.evidence.extend(line);
+                violation.evidence.text.extend(line);
             }
         }
         self.assertions.judge(run, "");

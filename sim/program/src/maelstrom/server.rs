@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use netsplit::{
     Config, Damage, Incarnation, Input, InvariantViolation, NodeId, Now, Outbox, Process, Span,
-    Time,
+    Time, counterexample,
 };
 use netsplit_supervisor::{Clock, Directory, Ending, Guest, Start};
 use netsplit_testbed::random::{Key, Purpose, Stream};
@@ -135,15 +135,23 @@ impl Server {
         if body.get("in_reply_to") != Some(1) {
             setup.stray = Some(reply.clone());
         } else if body.kind().strip_suffix("_ok") != Some(kind) {
-            let what = format!("n{node} answered `{kind}` with {reply} (expected: `{kind}_ok`)");
-            session.fail(ANSWERS_INIT, what + &self.log.last_lines());
+            let what = counterexample!(
+                WrongAnswer,
+                [node_id(node)],
+                "n{node} answered `{kind}` with {reply} (expected: `{kind}_ok`)"
+            );
+            session.fail(ANSWERS_INIT, what.quoting(&self.log.last_lines()));
         } else if kind == "init" && self.config.options.workload.0.name == "broadcast" {
             let topology = self.config.options.topology.json(session.setting.nodes);
             self.ask(session, "topology", &format!(r#""topology":{topology}"#));
         } else if let (false, Err(expected)) =
             (kind == "init", exchange::check_form(&body, kind, None))
         {
-            let what = format!("n{node} answered `{kind}` with {reply} (expected: {expected})");
+            let what = counterexample!(
+                WrongAnswer,
+                [node_id(node)],
+                "n{node} answered `{kind}` with {reply} (expected: {expected})"
+            );
             session.fail(VALID_REPLY, what);
         } else {
             self.end_setup(session);
@@ -176,8 +184,12 @@ impl Server {
             ),
         };
         let (node, kind, log) = (self.number, setup.kind, self.log.last_lines());
-        let what = format!("n{node} has not sent `{kind}_ok` within {SETUP_SECONDS}s. {hint}{log}");
-        session.fail(ANSWERS_INIT, what);
+        let what = counterexample!(
+            Unavailable,
+            [node_id(node)],
+            "n{node} has not sent `{kind}_ok` within {SETUP_SECONDS}s. {hint}"
+        );
+        session.fail(ANSWERS_INIT, what.quoting(&log));
     }
 
     fn on_message(&mut self, session: &mut Session, from: NodeId, message: Message) {
@@ -265,8 +277,11 @@ impl Server {
                 .assertions
                 .take((node_id(self.number), &name), reports)
             {
-                if let Reported::Failure(evidence) = reported {
-                    session.fail(ASSERTION, evidence);
+                if let Reported::Failure(text) = reported {
+                    session.fail(
+                        ASSERTION,
+                        counterexample!(FailedTest, [node_id(self.number)], "{text}"),
+                    );
                 }
             }
             // The last words of a program that crashes are often no message, and the crash is the cause.
@@ -300,7 +315,11 @@ impl Server {
                     };
                     session.fail(
                         VALID_MESSAGE,
-                        format!("n{node} wrote a line that {why}\n  {line}"),
+                        counterexample!(
+                            WrongAnswer,
+                            [node_id(node)],
+                            "n{node} wrote a line that {why}\n  {line}"
+                        ),
                     );
                 }
             }
@@ -327,7 +346,8 @@ impl Server {
             Ending::EndlessLoop => NO_ENDLESS_LOOP,
             _ => KEEPS_RUNNING,
         };
-        session.fail(invariant, what + &self.log.last_lines());
+        let evidence = counterexample!(Crash, [node_id(self.number)], "{what}");
+        session.fail(invariant, evidence.quoting(&self.log.last_lines()));
     }
 
     /// Ends a step: runs the guest, and waits for the next message to or from a service.

@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use netsplit::{InvariantViolation, OpId, Size, Span};
+use netsplit::{Counterexample, InvariantViolation, OpId, Size, Span, counterexample};
 use netsplit_checkers::Findings;
 use netsplit_histories::Datum;
 use netsplit_supervisor::{Directory, Program};
@@ -14,6 +14,7 @@ use rustc_hash::FxHasher;
 
 use super::invariants::{BOUNDED_MESSAGES, KEEPS_RUNNING};
 use super::message::{Address, Message};
+use super::mode::node_id;
 use super::options::Options;
 use super::record::{NetworkCounts, Outcomes};
 use super::services::Services;
@@ -185,7 +186,9 @@ impl Session {
         let allowed = self.allowance(elapsed);
         if self.load > allowed {
             let (operations, dest) = (self.network.operations, message.dest);
-            self.fail(BOUNDED_MESSAGES, format!(
+            self.fail(BOUNDED_MESSAGES, counterexample!(
+                Livelock,
+                [node_id(node)],
                 "a storm of messages: the nodes have sent more than {allowed} for {}, where each {BYTES_PER_MESSAGE} bytes count as one \
                  more. Do they answer answers, or pass on what they know already?\n  the last, from n{node} to {dest}: {message}",
                 netsplit::plural::counted(operations, "operation")
@@ -196,11 +199,13 @@ impl Session {
     /// Ends the run for a reason that lies with this machine or with a limit of netsplit.
     pub(crate) fn give_up(&mut self, reason: String) {
         self.trouble.get_or_insert(reason.clone());
-        self.fail(KEEPS_RUNNING, reason);
+        self.fail(KEEPS_RUNNING, counterexample!(Crash, [], "{reason}"));
     }
 
-    pub(crate) fn fail(&mut self, invariant: &'static str, evidence: String) {
-        self.failure
-            .get_or_insert(InvariantViolation::new(invariant, evidence));
+    pub(crate) fn fail(&mut self, invariant: &'static str, evidence: Counterexample) {
+        self.failure.get_or_insert(InvariantViolation {
+            invariant,
+            evidence,
+        });
     }
 }

@@ -85,7 +85,10 @@ fn measure(source: &Source, aim: &Aim, seeds: u64) -> Result<Span, String> {
             SystemScenario::read_whole(&source, None).map_err(|error| error.without_place())?;
         let under = |seed| {
             scenario.run_for((seed, aim.clone()), Measures::Nothing, |shared, run| {
-                let violations = run.violations.iter().map(|violation| &violation.evidence);
+                let violations = run
+                    .violations
+                    .iter()
+                    .map(|violation| &violation.evidence.text);
                 shared.measured.ok_or_else(|| {
                     violations
                         .chain(&run.unknown)

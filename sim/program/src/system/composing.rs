@@ -2,7 +2,7 @@
 
 use std::hash::Hash;
 
-use netsplit::{NegativeControl, NodeId, Outbox, Span};
+use netsplit::{NegativeControl, NodeId, Outbox, Span, counterexample};
 use netsplit_testbed::scenario::Setup;
 use netsplit_testbed::world::director::Order;
 
@@ -107,7 +107,10 @@ impl Run {
         };
         for reported in self.assertions.take((node, &place), reports) {
             match reported {
-                Reported::Failure(evidence) => self.fail(ASSERTION, evidence),
+                Reported::Failure(text) => self.fail(
+                    ASSERTION,
+                    counterexample!(FailedTest, [(!is_driver).then_some(node)], "{text}"),
+                ),
                 Reported::Calm(span) => self.orders.push(Order::Calm(span)),
                 Reported::Event(name) => {
                     if let Some(kind) = self

@@ -126,16 +126,9 @@ impl Mode for System {
     }
 
     fn settled(cluster: &impl Cluster<Self>) -> Result<(), String> {
-        let is_late = |id: &&NodeId| {
-            cluster.is_sound(**id) && cluster.server(**id).is_none_or(Server::is_starting)
-        };
-        let late = cluster.servers().iter().find(is_late);
-        let counts = |id: &NodeId| {
-            cluster.is_sound(*id) && cluster.server(*id).is_some_and(Server::is_member)
-        };
-        let members = Vec::from_iter(cluster.servers().iter().copied().filter(counts));
-        let disagreement = || cluster.up().next()?.1.disagreement(&members);
-        late.map(|id| format!("{id} is not ready"))
+        let disagreement = || Some(disagreement(cluster)?.evidence.text);
+        first_unready(cluster)
+            .map(|id| format!("{id} is not ready"))
             .or_else(disagreement)
             .or_else(|| cluster.up().next()?.1.unfinished_tests())
             .map_or(Ok(()), Err)
@@ -226,6 +219,21 @@ netsplit::invariants! {
     agree: "the last values that the servers log are equal: see `agree` of a class",
 }
 
+/// The first server that should run, and does not yet.
+fn first_unready(cluster: &impl Cluster<System>) -> Option<NodeId> {
+    let is_late =
+        |id: &NodeId| cluster.is_sound(*id) && cluster.server(*id).is_none_or(Server::is_starting);
+    cluster.servers().iter().copied().find(is_late)
+}
+
+/// How the last reports of the members differ, if they do.
+fn disagreement(cluster: &impl Cluster<System>) -> Option<InvariantViolation> {
+    let counts =
+        |id: &NodeId| cluster.is_sound(*id) && cluster.server(*id).is_some_and(Server::is_member);
+    let members = Vec::from_iter(cluster.servers().iter().copied().filter(counts));
+    cluster.up().next()?.1.disagreement(&members)
+}
+
 /// The processes notice a failure, and leave it in the run.
 #[derive(Default)]
 pub(crate) struct Failures {
@@ -249,5 +257,13 @@ impl Invariants<System> for Failures {
 
     fn after_calm(&mut self, cluster: &impl Cluster<System>, found: &mut Vec<InvariantViolation>) {
         found.extend(cluster.up().find_map(|(_, it)| it.failure()));
+    }
+
+    fn after_timeout(
+        &mut self,
+        cluster: &impl Cluster<System>,
+        found: &mut Vec<InvariantViolation>,
+    ) {
+        found.extend(disagreement(cluster).filter(|_| first_unready(cluster).is_none()));
     }
 }

@@ -7,7 +7,6 @@ use std::rc::Rc;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use netsplit::{OpKind, Span};
-use netsplit_checkers::statements::name_disagreement;
 use netsplit_testbed::Source;
 use netsplit_testbed::performance::Performance;
 use netsplit_testbed::run::{Measures, Run, RunOptions, Runnable, Session};
@@ -262,7 +261,7 @@ impl SystemScenario {
                 .as_ref()
                 .filter(|_| !shared.evidence.ends_trial())
             {
-                Some(failure) => Err(failure.evidence.clone()),
+                Some(failure) => Err(failure.evidence.text.clone()),
                 None => Ok(judge(&shared.evidence, run)),
             }
         })
@@ -373,8 +372,8 @@ impl Session<System> for shared::Run {
     }
 }
 
-/// What the nodes of a run did not get done, each on a new line.
-fn complaints(shared: &shared::Run) -> String {
+/// What the nodes of a run did not get done, each on a new line, and the server among those nodes.
+fn complaints(shared: &shared::Run) -> (Option<netsplit::NodeId>, String) {
     let (mut servers, clients): (Vec<_>, Vec<_>) =
         shared.complaints.iter().partition(|it| !it.0.is_client());
     // One that exits again and again keeps the others from getting ready.
@@ -384,7 +383,8 @@ fn complaints(shared: &shared::Run) -> String {
         .take(1)
         .chain(&clients)
         .take(SHOWN_COMPLAINTS);
-    complaints.map(|it| format!("\n  {}", it.1)).collect()
+    let lines = complaints.map(|(_, complaint)| format!("\n  {complaint}"));
+    (servers.first().map(|(server, _)| **server), lines.collect())
 }
 
 /// Adds to a result what only the processes of its run know.
@@ -402,7 +402,7 @@ fn complete(scenario: &Scenario<System>, run: &mut Run, shared: &shared::Run) {
         .map(|(node, stops)| (*node, vec![(STOPS, *stops), starts(node)]));
     run.gauges = gauges.collect();
     run.cost = supervised::cost(run, scenario.servers.len());
-    let complaints = complaints(shared);
+    let (suspect, complaints) = complaints(shared);
     let is_unreported = !run.violations.iter().any(|it| NAMES.contains(&it.broken));
     for violation in run.violations.iter_mut().filter(|it| it.broken == RECOVERS) {
         // Invariants run after the steps of servers, and none may follow the failure of a client.
@@ -411,8 +411,8 @@ fn complete(scenario: &Scenario<System>, run: &mut Run, shared: &shared::Run) {
                 (violation.broken, violation.evidence) = (it.invariant, it.evidence.clone())
             }
             None => {
-                violation.evidence += &complaints;
-                name_disagreement(violation);
+                violation.evidence = violation.evidence.clone().quoting(&complaints);
+                violation.evidence.nodes = Vec::from_iter(suspect);
             }
         }
     }

@@ -37,7 +37,7 @@ pub(super) fn judge_start(run: &mut Run, shared: &shared::Run) {
     let calm = match shared.system.is_driven {
         // The clients of a Rust test cannot be put into a trial.
         true if started.is_none() && run.faults.iter().all(|fault| fault.at > first.at) => {
-            Err(first.evidence.clone())
+            Err(first.text())
         }
         true => return,
         false => calm::time_of_start(&shared.source),

@@ -6,7 +6,10 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 use std::rc::Rc;
 use std::sync::Arc;
 
-use netsplit::{InvariantViolation, NegativeControl, NodeId, Span, StreamId, Time};
+use netsplit::{
+    Counterexample, InvariantViolation, NegativeControl, NodeId, Span, StreamId, Time,
+    counterexample,
+};
 use netsplit_checkers::statements::Statements;
 use netsplit_supervisor::Hosts;
 use netsplit_testbed::Source;
@@ -434,17 +437,23 @@ impl Run {
     }
 
     /// Ends the run with a violation. A control goes on until each check has had its turn.
-    pub(crate) fn fail(&mut self, invariant: &'static str, evidence: String) {
+    pub(crate) fn fail(&mut self, invariant: &'static str, evidence: Counterexample) {
         let is_last_word = self.system.options.is_autonomous()
             && [ASSERTION, COMMANDS_SUCCEED].contains(&invariant);
         if !self.is_control() || is_last_word || self.trouble.is_some() {
-            (self.failure).get_or_insert(InvariantViolation::new(invariant, evidence));
+            (self.failure).get_or_insert(InvariantViolation {
+                invariant,
+                evidence,
+            });
         }
     }
 
     /// Ends the run for a reason that lies with this machine or with the scenario.
     pub(crate) fn give_up(&mut self, reason: String) {
         self.trouble.get_or_insert(reason.clone());
-        self.fail(super::mode::KEEPS_RUNNING, reason);
+        self.fail(
+            super::mode::KEEPS_RUNNING,
+            counterexample!(Crash, [], "{reason}"),
+        );
     }
 }

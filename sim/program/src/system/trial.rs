@@ -158,7 +158,7 @@ fn source(scenario: &Scenario<System>, system: &Description) -> Option<Source> {
 fn violation(system: &Description, trial: &Run) -> Option<Finding> {
     let mut all = trial.violations.iter();
     let violation = all.find(|it| Some(it.broken) == doubted(system))?;
-    let (name, evidence) = (violation.broken, violation.evidence.replace('\n', "\n  "));
+    let (name, evidence) = (violation.broken, violation.text().replace('\n', "\n  "));
     Some(Finding {
         text: format!(
             "`{name}` is violated, also in a trial without faults. Check [options.client]\n  {evidence}"

@@ -81,7 +81,7 @@ fn anomaly(anomaly: &Anomaly, operations: &Operations<'_>) -> Value {
         edges.map(|it| json!({"from": it.from, "to": it.to, "type": it.kind, "text": it.text}));
     json!({
         "count": anomaly.count,
-        "text": anomaly.text,
+        "text": anomaly.evidence.text,
         "operations": Vec::from_iter(anomaly.operations.iter().filter_map(operation)),
         "cycle": Vec::from_iter(edges),
     })

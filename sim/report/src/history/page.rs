@@ -127,7 +127,7 @@ fn anomaly(anomaly: &Anomaly, operations: &Operations<'_>) -> String {
         ..=1 => String::new(),
         count => format!(" <small>one example of {count}</small>"),
     };
-    let (name, sentence) = (text(anomaly.name), text(&anomaly.text));
+    let (name, sentence) = (text(anomaly.name), text(&anomaly.evidence.text));
     let mut html = format!("<h3>{name}{count}</h3>\n<p>{sentence}</p>\n");
     if !anomaly.cycle.is_empty() {
         html += &cycle::html(&anomaly.cycle, operations);

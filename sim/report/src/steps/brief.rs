@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::sync::Mutex;
 
+use netsplit::violation::{Cited, Mention};
 use netsplit_testbed::run::{Run, Runnable};
 use netsplit_testbed::world::runtime::Backend;
 
 use super::accusation::Accusation;
-use super::evidence::{Accused, first_case};
+use super::evidence::Accused;
 use super::{Steps, account, cut, record, with_sources};
 use crate::output::lock;
 
@@ -29,10 +30,12 @@ static KEPT: Mutex<BTreeMap<(String, u64), Brief>> = Mutex::new(BTreeMap::new())
 pub struct Brief {
     /// Its text as the run has it.
     told: String,
-    /// Its text, in which the drawn operations are only named by their numbers.
+    /// Its first case, in which the drawn operations are only named by their numbers.
     evidence: String,
-    /// The lines below it.
+    /// The lines below that.
     details: String,
+    /// Its further cases and hints.
+    notes: Vec<String>,
 }
 
 impl Brief {
@@ -68,15 +71,18 @@ impl Brief {
         let violation = run.violations.first()?;
         let accused = Accused::of(violation, steps);
         let drawn = &accused.operations[..accused.operations.len().min(MOST_OPERATIONS)];
-        let first = first_case(&violation.evidence);
-        let (mut sentence, mut rows) = (first.to_owned(), Vec::new());
-        for number in drawn {
+        let (mut sentence, mut rows) = (violation.evidence.text.clone(), Vec::new());
+        for cited in &violation.evidence.operations {
+            let number = &u64::from(cited.id.0);
+            if !drawn.contains(number) {
+                continue;
+            }
             let operation = &steps.operations[number];
             let head = format!(
                 "{} {}",
                 steps.all[operation.invoked].node, operation.request
             );
-            let told = take_description(&mut sentence, &head, *number);
+            let told = take_description(&mut sentence, cited);
             let outcome = operation.ended.as_ref().map_or("no response", |it| &it.1);
             rows.push((
                 *number,
@@ -96,36 +102,34 @@ impl Brief {
             details.extend(lines.iter().rev().map(|it| format!("    {it}\n")));
         }
         Some(Brief {
-            told: violation.evidence.clone(),
-            evidence: sentence + &violation.evidence[first.len()..],
+            told: violation.text(),
+            evidence: sentence,
             details,
+            notes: violation.notes.clone(),
         })
     }
 
     /// A list item that begins with `head`. Further cases of the violation follow the first one's details.
     pub fn item(&self, head: &str) -> String {
-        let first = first_case(&self.evidence);
-        let rest = self.evidence[first.len()..].replace('\n', "\n    ");
-        let item = crate::list_item(&format!("{head}{first}"));
-        format!("{item}\n{}", self.details).trim_end().to_owned() + &rest
+        let notes = String::from_iter(self.notes.iter().map(|note| format!("\n{note}")));
+        let item = crate::list_item(&format!("{head}{}", self.evidence));
+        format!("{item}\n{}", self.details).trim_end().to_owned() + &notes.replace('\n', "\n    ")
     }
 }
 
-/// Replaces the description of an operation in a sentence, from `head` to its number in brackets, by that number. Returns the description.
-fn take_description(sentence: &mut String, head: &str, number: u64) -> Option<String> {
-    // Some checkers list their operations below the sentence, and the bars take the place of that.
-    let is_listed = |line: &&str| {
-        line.starts_with(' ') && line.trim_start().starts_with(&format!("#{number} "))
-    };
-    *sentence = Vec::from_iter(sentence.lines().filter(|it| !is_listed(it))).join("\n");
-    let mark = format!(" (#{number})");
-    let end = sentence.find(&mark)?;
-    let start = sentence[..end]
-        .rfind(head)
-        .filter(|it| !sentence[*it..end].contains(" (#"))?;
-    let told = sentence[start..end].to_owned();
-    *sentence = sentence.replace(&format!("{told}{mark}"), &format!("#{number}"));
-    Some(told)
+/// Takes the description of an operation out of a sentence, since its bar takes that place. Returns the description for the bar.
+fn take_description(sentence: &mut String, Cited { id, mention }: &Cited) -> Option<String> {
+    match mention {
+        Mention::Number => None,
+        Mention::Inline(description) => {
+            *sentence = sentence.replace(&format!("{description} ({id})"), &id.to_string());
+            Some(description.clone())
+        }
+        Mention::Line(line) => {
+            *sentence = sentence.replace(&format!("\n  {line}"), "");
+            None
+        }
+    }
 }
 
 /// A row for each operation, with a bar from its invocation to its response. Bars show the order of these, and not their times.

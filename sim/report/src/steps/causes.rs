@@ -10,7 +10,7 @@ use netsplit::{SortedMap, SortedSet, Violation};
 use netsplit_testbed::world::RECOVERS;
 
 use super::accusation::Accusation;
-use super::evidence::{Accused, first_case, words};
+use super::evidence::{Accused, words};
 use super::{LineKind, Step, Steps};
 use crate::counted;
 
@@ -79,8 +79,18 @@ fn reasons(
     [losses, path, past]: [&[usize]; 3],
     first: usize,
 ) -> Vec<(Reason, usize)> {
+    // The key, and the values that the accused operations have written or read.
     let is_item = |word: &&str| word.starts_with(['k', 'v']) && word[1..].parse::<u64>().is_ok();
-    let named = Vec::from_iter(words(first_case(&violation.evidence)).filter(is_item));
+    let ids = violation.evidence.operation_ids();
+    let accused = ids.filter_map(|id| steps.operations.get(&id.0.into()));
+    let texts = accused.flat_map(|operation| {
+        [
+            Some(&operation.request),
+            operation.ended.as_ref().map(|end| &end.1),
+        ]
+    });
+    let items = texts.flatten().flat_map(|text| words(text)).filter(is_item);
+    let named = Vec::from_iter(items.chain(violation.evidence.key.as_deref()));
     let of_servers = path
         .iter()
         .map(|it| &steps.all[*it])

@@ -1,11 +1,9 @@
-//! What the evidence of a violation names: operations as `#17`, and nodes.
+//! The steps of the operations and servers that a violation is about.
 
 use netsplit::{Span, Violation};
 use netsplit_testbed::world::RECOVERS;
 
-pub(super) use netsplit_testbed::run::first_case;
-
-use super::{Steps, operations_in};
+use super::Steps;
 
 /// Times are traced in whole microseconds.
 const TICK: Span = Span::micros(1);
@@ -30,14 +28,12 @@ pub(super) struct Accused {
 
 impl Accused {
     pub(super) fn of(violation: &Violation, steps: &Steps) -> Accused {
-        let evidence = first_case(&violation.evidence);
+        let evidence = &violation.evidence;
         let end = steps.count_until(violation.at + TICK);
-        // Real servers that do not recover leave any requests open, and clients complain of any server. One that is at fault has a line.
+        // Real servers that do not recover leave any requests open.
         let is_stuck = steps.is_of_programs && violation.broken == RECOVERS;
-        let heads =
-            Vec::from_iter(evidence.lines().filter_map(|it| words(it).next()).take(2)).join(" ");
-        let evidence = if is_stuck { &heads } else { evidence };
-        let mut operations = operations_in(evidence);
+        let cited = evidence.operation_ids().filter(|_| !is_stuck);
+        let mut operations = Vec::from_iter(cited.map(|id| u64::from(id.0)));
         operations.retain(|it| steps.operations.get(it).is_some_and(|it| it.invoked < end));
         let is_server = |node: &str| !node.is_empty() && !node.starts_with('c');
         let ended = operations
@@ -50,16 +46,8 @@ impl Accused {
                 .iter()
                 .rposition(|it| it.node == node && !it.lines.is_empty())
         };
-        let is_name = |word: &&str| {
-            is_server(word) && word.len() <= 4 && word.ends_with(|c: char| c.is_ascii_digit())
-        };
-        // The further lines of real servers are logs and details, which may name any server.
-        let head = evidence.lines().next().filter(|_| steps.is_of_programs);
-        let mut named = Vec::from_iter(
-            words(head.unwrap_or(evidence))
-                .filter(is_name)
-                .filter_map(last_of),
-        );
+        let servers = evidence.nodes.iter().filter(|node| !node.is_client());
+        let mut named = Vec::from_iter(servers.filter_map(|node| last_of(&node.to_string())));
         // An invariant is checked behind the step that breaks it. A bound passes between steps, and the last of them means nothing.
         named.sort_by_key(|it| {
             let step = &steps.all[*it];
@@ -110,11 +98,13 @@ mod tests {
             ..Steps::default()
         };
         for (later, accused) in [(Span::nanos(700), "n4"), (Span::millis(90), "n2")] {
-            let violation = Violation {
-                broken: "dead_detected",
-                at: Time::ZERO + Span::secs(2) + later,
-                evidence: "the view of n2 is [n2 n4]".to_owned(),
-            };
+            let nodes = [2, 4].map(netsplit::NodeId::server);
+            let evidence = netsplit::counterexample!(WrongMembers, [nodes], "n2 holds n4 alive");
+            let violation = Violation::new(
+                "dead_detected",
+                Time::ZERO + Span::secs(2) + later,
+                evidence,
+            );
             let first = Accused::of(&violation, &steps).last_steps[0];
             assert_eq!(steps.all[first].node, accused);
         }

@@ -12,8 +12,6 @@ use std::fmt::Write as _;
 
 use netsplit::{SortedMap, Time, Violation};
 
-pub use netsplit_testbed::run::operations_in;
-
 pub use self::recorder::{record, with_sources};
 
 /// Longest line of a step, in characters.

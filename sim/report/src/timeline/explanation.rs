@@ -196,7 +196,8 @@ fn bytes_of(
     let named = Vec::from_iter(
         run.violations
             .iter()
-            .flat_map(|it| steps::operations_in(&it.evidence)),
+            .flat_map(|violation| violation.evidence.operation_ids())
+            .map(|id| u64::from(id.0)),
     );
     let lost = SortedSet::from_iter(accusation.lost.iter().copied());
     let mut operations =

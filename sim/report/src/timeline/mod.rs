@@ -142,7 +142,7 @@ pub fn beside(
         shown.compared = Some(
             run.violations
                 .iter()
-                .map(|it| it.evidence.clone())
+                .map(netsplit::Violation::text)
                 .collect(),
         );
         shown.shared_kinds = Some(one.kinds_with(&other));
@@ -201,7 +201,7 @@ struct Shown<'a> {
     replay_command: String,
     identity: String,
     verdict: &'static str,
-    violations: Vec<Broken<'a>>,
+    violations: Vec<Broken>,
     unknown: &'a [String],
     /// What a passing run has not tested.
     untested: Vec<String>,
@@ -231,10 +231,10 @@ struct Shown<'a> {
 }
 
 #[derive(Serialize)]
-struct Broken<'a> {
+struct Broken {
     name: &'static str,
     at: u64,
-    evidence: &'a str,
+    evidence: String,
 }
 
 #[derive(Serialize)]
@@ -307,12 +307,12 @@ impl<'a> Shown<'a> {
     }
 }
 
-impl<'a> Broken<'a> {
-    fn of(violation: &'a Violation) -> Broken<'a> {
+impl Broken {
+    fn of(violation: &Violation) -> Broken {
         Broken {
             name: violation.broken,
             at: micros(violation.at),
-            evidence: &violation.evidence,
+            evidence: violation.text(),
         }
     }
 }

@@ -41,9 +41,9 @@ impl Recording {
         }
     }
 
-    /// Beginnings of the operations that a text names.
-    fn operations_in(&self, evidence: &str) -> Vec<u64> {
-        let numbers = super::super::steps::operations_in(evidence).into_iter();
+    /// Beginnings of the operations that evidence names.
+    fn beginnings(&self, evidence: &netsplit::Counterexample) -> Vec<u64> {
+        let numbers = evidence.operation_ids().map(|id| u64::from(id.0));
         let named = numbers.filter_map(|number| self.operations.iter().find(|one| one.0 == number));
         named.map(|operation| operation.2).collect()
     }
@@ -174,7 +174,7 @@ impl Subject {
         let from = range.from.map_or(0, micros);
         let until = range.until.map_or(ended, micros).min(ended);
         let violations = run.violations.iter().flat_map(|violation| {
-            let mut named = recording.operations_in(&violation.evidence);
+            let mut named = recording.beginnings(&violation.evidence);
             named.sort_unstable_by(|a, b| b.cmp(a));
             named.push(micros(violation.at));
             named
@@ -286,7 +286,8 @@ mod tests {
         let mut recording = Recording::default();
         let operation = super::super::rows::Operation(4, 0, 70, String::new(), None);
         recording.operations.push(operation);
-        assert_eq!(recording.operations_in("c3.0/1#4 moved (#4)"), [70]);
+        let evidence = netsplit::counterexample!(WrongAnswer, [netsplit::OpId(4)], "it has moved");
+        assert_eq!(recording.beginnings(&evidence), [70]);
     }
 
     #[test]

@@ -20,7 +20,7 @@ pub(super) fn tell(run: &Run) -> String {
         said.push(format!("{} more", run.faults.len() - TOLD));
     }
     let found = run.violations.first().map(|found| {
-        let first = found.evidence.lines().next().unwrap_or_default();
+        let first = found.evidence.text.lines().next().unwrap_or_default();
         format!(
             "`{}` is violated at {}: {first}.",
             found.broken,

@@ -199,7 +199,7 @@ impl<'a> Trial<'a> {
             Some(RECOVERS) => (run.served > 0 || failure.run.served == 0) && keeps_need(),
             // If the settings alone miss a bound, their defaults may miss it too. A key can then go only if it has no effect.
             Some(_) if misses_bound(run) => {
-                let evidence = |run: &Run| run.violations.first().map(|it| it.evidence.clone());
+                let evidence = |run: &Run| run.violations.first().map(netsplit::Violation::text);
                 let is_other =
                     |key: &&String| !["fault", "step", "seeds", "expect"].contains(&key.as_str());
                 let mut settings = failure.document.0.keys().filter(is_other);

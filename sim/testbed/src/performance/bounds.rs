@@ -1,7 +1,7 @@
 //! Check of a run against the bounds under `[expect]`: `rate`, `replicated_rate`, `latency` and `lag`.
 
 use netsplit::plural::counted;
-use netsplit::{Span, Violation};
+use netsplit::{Span, Violation, counterexample};
 
 use super::{Performance, percentile};
 use crate::setup::bounds::{LeastRate, MostTimes, PerformanceBounds};
@@ -14,12 +14,11 @@ pub(crate) fn check(
     unknown: &mut Vec<String>,
 ) {
     let [rate, replicated_rate, latency, lag] = PerformanceBounds::NAMES;
-    let mut violate = |broken, evidence: Option<String>| {
-        violations.extend(evidence.map(|evidence| Violation {
-            broken,
-            at: performance.window.end,
-            evidence,
-        }));
+    let mut violate = |broken, text: Option<String>| {
+        let evidence = text.map(|text| counterexample!(TooSlow, [], "{text}"));
+        violations.extend(
+            evidence.map(|evidence| Violation::new(broken, performance.window.end, evidence)),
+        );
     };
     let replicated = performance.replicated().unwrap_or_default();
     for (name, least, count, what) in [

@@ -1,4 +1,4 @@
-//! What the evidence of a violation is about, and the cause that shrinking keeps for real servers.
+//! The cause that shrinking keeps for real servers.
 //!
 //! A guarantee can break in several ways, and a smaller scenario often breaks it in another one. No code of a real server tells which, so
 //! the cause is what can be seen from outside: whether writes are lost, whether power failed between the operations that contradict each
@@ -10,27 +10,6 @@ use netsplit_checkers::history::AnyHistory;
 /// Words of a line in which a server says why it gives up.
 const FATAL_WORDS: [&str; 6] = ["panic", "fatal", "assert", "exception", "corrupt", "error"];
 
-/// Numbers of the operations that a text names. The number in `c3.0/1#4` is part of another name.
-pub fn operations_in(text: &str) -> Vec<u64> {
-    let number = |(at, _): (usize, &str)| {
-        let digits = text[at + 1..].split(|c: char| !c.is_ascii_digit()).next()?;
-        let is_own = !text[..at].ends_with(char::is_alphanumeric);
-        digits.parse().ok().filter(|_| is_own)
-    };
-    let mut numbers = Vec::new();
-    for number in text.match_indices('#').filter_map(number) {
-        numbers.extend((!numbers.contains(&number)).then_some(number));
-    }
-    numbers
-}
-
-/// The first violation that a text of evidence shows. Further ones begin a line of their own.
-pub fn first_case(evidence: &str) -> &str {
-    let is_next = |(at, _): &(usize, &str)| !evidence[at + 1..].starts_with(' ');
-    let end = evidence.match_indices('\n').find(is_next);
-    end.map_or(evidence, |(at, _)| &evidence[..at])
-}
-
 /// The cause of a violation by real servers, in a run with these power losses and lost writes.
 pub(super) fn of_programs(
     violation: &Violation,
@@ -38,13 +17,11 @@ pub(super) fn of_programs(
     power_losses: &[Time],
     lost: &[OpId],
 ) -> String {
-    let evidence = first_case(&violation.evidence);
-    if let Some((_, log)) = evidence.split_once("ends with:\n") {
-        return last_words(log);
+    let evidence = &violation.evidence;
+    if !evidence.log.is_empty() {
+        return last_words(&evidence.log);
     }
-    let named = operations_in(evidence)
-        .into_iter()
-        .map(|it| OpId(it as u32));
+    let named = evidence.operation_ids();
     let invoked = named
         .chain(lost.iter().copied())
         .filter_map(|it| history.entry(it));
@@ -95,11 +72,8 @@ mod tests {
             NodeId::client(1),
             kv::Request::Delete(kv::Key(0)),
         );
-        let violation = Violation {
-            broken: "linearizable",
-            at: second(4),
-            evidence: "a read has missed #0".to_owned(),
-        };
+        let evidence = netsplit::counterexample!(StaleRead, [write], "a read has missed a write");
+        let violation = Violation::new("linearizable", second(4), evidence);
         let cause = |power, lost| of_programs(&violation, history.erased(), &[second(power)], lost);
         assert_eq!(cause(1, &[]), "wrong answer");
         assert_eq!(cause(3, &[]), "wrong answer across a power loss");
@@ -112,18 +86,5 @@ mod tests {
         assert_eq!(cause, "panic entry is missing");
         assert_eq!(last_words("09:00 PANIC: entry 4 is missing"), cause);
         assert_ne!(last_words("09:00 PANIC: the checksum is wrong"), cause);
-    }
-
-    #[test]
-    fn operations_are_named_once_and_not_within_other_names() {
-        assert_eq!(
-            operations_in("a (#17) before #4, c3.0/1#9 and #17 #"),
-            [17, 4]
-        );
-    }
-
-    #[test]
-    fn first_case_keeps_its_indented_lines() {
-        assert_eq!(first_case("one\n  since\ntwo"), "one\n  since");
     }
 }

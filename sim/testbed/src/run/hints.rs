@@ -5,7 +5,7 @@ use netsplit::Violation;
 use crate::setup::Setup;
 use netsplit_checkers::fault_log::FaultLog;
 
-/// Appends the hints that apply to the evidence of the first violation.
+/// Appends the hints that apply to the first violation.
 pub(super) fn add(setup: &Setup, log: &FaultLog, violations: &mut [Violation]) {
     if setup.expect.violated.is_empty()
         && let Some(first) = violations.first_mut()
@@ -18,9 +18,7 @@ pub(super) fn add(setup: &Setup, log: &FaultLog, violations: &mut [Violation]) {
             clocks_apart(setup, log),
             slow_flushes(setup, first.broken),
         ];
-        for hint in hints.into_iter().flatten() {
-            first.evidence.extend(["\n", &hint]);
-        }
+        first.notes.extend(hints.into_iter().flatten());
     }
 }
 

@@ -1,7 +1,7 @@
 //! From the result of a world to a [`Run`]: the checks of its guarantees and of what its scenario expects, and its figures.
 
 use netsplit::plural::counted;
-use netsplit::{Mode, NodeId, Span, Time, Violation};
+use netsplit::{Mode, NodeId, Span, Time, Violation, counterexample};
 
 use super::tested::{self, GuaranteeCount, OperationCount, Tested};
 use super::waits::{Requests, fault_times};
@@ -36,11 +36,12 @@ fn forbidden_events(
     let forbidden = first.iter().filter(|(kind, ..)| never.contains(kind));
     let found = forbidden.map(|&(kind, at, node)| {
         let (name, times) = (&names[kind], counted(counts[kind], "time"));
-        Violation {
-            broken: FORBIDDEN_EVENT,
-            at,
-            evidence: format!("event `{name}` occurred {times}, first at {node} (expected: never)"),
-        }
+        let evidence = counterexample!(
+            BrokenInvariant,
+            [node],
+            "event `{name}` occurred {times}, first at {node} (expected: never)"
+        );
+        Violation::new(FORBIDDEN_EVENT, at, evidence)
     });
     found.collect()
 }
@@ -124,13 +125,14 @@ fn await_views(setup: &Setup, result: &mut RunFacts) {
     let took = agreed.since(phase_end);
     *converged = took.max(*converged);
     if let Some(limit) = setup.expect.within.filter(|limit| took > *limit) {
-        result.violations.push(Violation {
-            broken: RECOVERS,
-            at: phase_end + limit,
-            evidence: format!(
-                "the views were right {took} after the fault phase (expected: within {limit})"
-            ),
-        });
+        let evidence = counterexample!(
+            WrongMembers,
+            [],
+            "the views were right {took} after the fault phase (expected: within {limit})"
+        );
+        result
+            .violations
+            .push(Violation::new(RECOVERS, phase_end + limit, evidence));
     }
 }
 
@@ -188,11 +190,9 @@ fn judge(
     let violations = &mut result.violations;
     hints::add(setup, &result.log, violations);
     let usage = usage.filter(|_| panic.is_none());
-    violations.extend(panic.map(|panic| Violation {
-        broken: "no_panic",
-        at: result.ended,
-        evidence: format!("the check of a guarantee panicked: {panic}"),
-    }));
+    let panic =
+        panic.map(|panic| counterexample!(Crash, [], "the check of a guarantee panicked: {panic}"));
+    violations.extend(panic.map(|evidence| Violation::new("no_panic", result.ended, evidence)));
     let (never, names, first) = (&setup.expect.never, &setup.events, &result.first_notes);
     violations.extend(forbidden_events(never, names, &result.notes, first));
     tested.disabled.clone_from(&setup.contract.disabled);

@@ -5,7 +5,7 @@
 
 use std::ops::Range;
 
-use netsplit::{NodeId, OpKind, Span, Time, Violation};
+use netsplit::{NodeId, OpKind, Span, Time, Violation, counterexample};
 use netsplit_checkers::fault_log::Scope;
 use netsplit_checkers::history::Header;
 
@@ -31,11 +31,12 @@ impl MajorityOutage {
             if self.is_of_reads { "read" } else { "write" },
         );
         let healthy = Vec::from_iter(self.healthy.iter().map(NodeId::to_string)).join(", ");
-        (lasted > limit).then(|| Violation {
-            broken: SHORT_OUTAGES,
-            at: from + limit,
-            evidence: format!("no {what} succeeded for {lasted} from {from} on, though {healthy} were healthy and connected (expected: at most {limit})"),
-        })
+        let evidence = counterexample!(
+            Unavailable,
+            [self.healthy[..]],
+            "no {what} succeeded for {lasted} from {from} on, though {healthy} were healthy and connected (expected: at most {limit})"
+        );
+        (lasted > limit).then(|| Violation::new(SHORT_OUTAGES, from + limit, evidence))
     }
 }
 

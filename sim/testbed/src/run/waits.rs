@@ -4,7 +4,7 @@ use std::fmt;
 use std::ops::Range;
 
 use netsplit::plural::counted;
-use netsplit::{NodeId, OpKind, SortedMap, Span, Time, Violation};
+use netsplit::{NodeId, OpKind, SortedMap, Span, Time, Violation, counterexample};
 
 use crate::setup::Setup;
 use crate::world::{FaultRecord, SHORT_OUTAGES};
@@ -146,13 +146,13 @@ impl Requests<'_> {
         };
         let kinds = (0..=u8::MAX).zip(&self.setup.operations);
         let kinds = kinds.filter(|(kind, _)| !self.is_admin(*kind));
-        let (at, evidence) =
+        let (at, text) =
             (whole.beyond(limit, "operation")).or_else(|| kinds.filter_map(of_kind).min())?;
-        Some(Violation {
-            broken: SHORT_OUTAGES,
+        Some(Violation::new(
+            SHORT_OUTAGES,
             at,
-            evidence,
-        })
+            counterexample!(Unavailable, [], "{text}"),
+        ))
     }
 
     /// The longest outage of a single client, if it is much longer than those of all, with the clients that shared it.

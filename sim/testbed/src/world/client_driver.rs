@@ -7,11 +7,12 @@
 
 mod closing;
 
-use netsplit::{OpId, OpKind, SortedMap, Span, Time};
+use netsplit::{Counterexample, NodeId, OpId, OpKind, SortedMap, Span, Time, ViolationKind};
 
 use self::closing::Closing;
 use super::audit::Audit;
 use super::environment::{EnvEvent, Environment, Processes};
+use super::guarantees::RECOVERS;
 use crate::load::{GeneratedOp, Workload};
 use crate::setup::Setup;
 
@@ -277,13 +278,22 @@ impl Environment<'_> {
                 self.end_run(nodes);
             }
             Err(missing) if self.has_timed_out(nodes) => {
-                let evidence = format!(
-                    "not recovered {since} after the fault phase: {missing}{}{}",
-                    self.blockers(),
-                    self.progress().filter(|_| !is_done).unwrap_or_default()
+                let progress = self.progress().filter(|_| !is_done).unwrap_or_default();
+                let (blockers, stuck, stopped) = self.blockers();
+                let text = format!(
+                    "not recovered {since} after the fault phase: {missing}{blockers}{progress}"
                 );
-                let cause = if is_done { "convergence" } else { "operations" };
-                self.violate(super::guarantees::RECOVERS, cause, evidence);
+                let evidence = |kind| {
+                    Counterexample::new(kind, text)
+                        .about(&stuck[..])
+                        .about(&stopped[..])
+                };
+                match is_done {
+                    true => self.fail_to_converge(nodes, evidence(ViolationKind::ReplicasDiffer)),
+                    false => {
+                        self.violate(RECOVERS, "operations", evidence(ViolationKind::Unavailable))
+                    }
+                }
             }
             Err(_) if is_done => {
                 self.sample_backlog(nodes);
@@ -291,6 +301,14 @@ impl Environment<'_> {
                 nodes.schedule(self.clients.recheck, EnvEvent::CheckRecovery);
             }
             Err(_) => self.sample_backlog(nodes),
+        }
+    }
+
+    /// Ends a run whose servers have not converged in time. An invariant may know better what is wrong.
+    fn fail_to_converge(&mut self, nodes: &mut dyn Processes, evidence: Counterexample) {
+        nodes.check_timed_out(self);
+        if self.violations.is_empty() {
+            self.violate(RECOVERS, "convergence", evidence);
         }
     }
 
@@ -347,9 +365,11 @@ impl Environment<'_> {
                     self.schedule_final_reads(nodes);
                 }
                 Err(missing) if self.now >= self.clients.deadline => {
-                    let evidence =
-                        format!("not recovered {since} after the fault phase: {missing}");
-                    self.violate(super::guarantees::RECOVERS, "convergence", evidence);
+                    let text = format!("not recovered {since} after the fault phase: {missing}");
+                    self.fail_to_converge(
+                        nodes,
+                        Counterexample::new(ViolationKind::ReplicasDiffer, text),
+                    );
                 }
                 Err(_) => nodes.schedule(self.now + check_interval(since), EnvEvent::CheckRecovery),
             },
@@ -432,13 +452,15 @@ impl Environment<'_> {
     }
 
     /// Lists clients that still wait for a response, the longest wait first, and nodes that failed to boot or have stopped
-    /// in the last quarter of the time.
-    fn blockers(&self) -> String {
+    /// in the last quarter of the time. Returns the list in words, those operations, and those nodes.
+    fn blockers(&self) -> (String, Vec<OpId>, Vec<NodeId>) {
         let clients = self.ids[self.servers..].iter().zip(&self.clients.open);
         let mut waits: Vec<_> = (clients.zip(&self.clients.attempted))
             .filter_map(|((id, open), at)| open.as_ref().map(|(op, _)| (*at, id, op)))
             .collect();
         waits.sort_by_key(|(at, ..)| *at);
+        waits.truncate(3);
+        let stuck = waits.iter().map(|(_, _, op)| **op).collect();
         let waits = waits.into_iter().map(|(at, id, op)| match at {
             Time::ZERO => format!("; {id} has no response to {op} of the fault phase"),
             _ => format!("; {id} has no response to {op}, invoked at {at}"),
@@ -446,10 +468,11 @@ impl Environment<'_> {
         let stopped = self.machines.iter().filter_map(|machine| {
             let (id, (at, reason)) = (machine.id, machine.last_stop.as_ref()?);
             if machine.boot_failed {
-                return Some(format!("; {id} stopped while it booted ({reason})"));
+                return Some((id, format!("; {id} stopped while it booted ({reason})")));
             }
-            (*at >= self.last_quarter()).then(|| format!("; {id} stopped at {at} ({reason})"))
+            (*at >= self.last_quarter()).then(|| (id, format!("; {id} stopped at {at} ({reason})")))
         });
-        waits.take(3).chain(stopped).collect()
+        let (stopped, stops): (Vec<_>, Vec<_>) = stopped.unzip();
+        (waits.chain(stops).collect(), stuck, stopped)
     }
 }

@@ -1,6 +1,6 @@
 //! What stops a world, ends it, or attends to its steps. All of it is compiled once.
 
-use netsplit::{NodeId, Time};
+use netsplit::{NodeId, Time, counterexample};
 
 use super::current_step;
 use super::director::Orders;
@@ -166,8 +166,10 @@ impl Environment<'_> {
 
     /// Ends a run whose time stands still. `last` describes its last event.
     #[cold]
-    pub(super) fn report_livelock(&mut self, last: &str) {
-        let evidence = format!(
+    pub(super) fn report_livelock(&mut self, (node, last): (Option<NodeId>, String)) {
+        let evidence = counterexample!(
+            Livelock,
+            [node],
             "more than {MAX_EVENTS_AT_ONE_TIME} steps at one instant, as from a timer that is armed again with a delay of zero{last}"
         );
         self.violate("no_livelock", "", evidence);
@@ -175,16 +177,19 @@ impl Environment<'_> {
 
     #[cold]
     pub(super) fn report_storm(&mut self, queued: usize, allowed: usize) {
-        let evidence =
-            format!("{queued} messages and timers are queued, and {allowed} are allowed");
+        let evidence = counterexample!(
+            Livelock,
+            [],
+            "{queued} messages and timers are queued, and {allowed} are allowed"
+        );
         self.violate("no_message_storm", "", evidence);
     }
 
-    pub(super) fn report_panic(&mut self, culprit: &str, panic: &Panic) {
+    pub(super) fn report_panic(&mut self, node: Option<NodeId>, culprit: &str, panic: &Panic) {
         self.violate(
             "no_panic",
             &panic.location,
-            format!("{culprit} panicked: {panic}"),
+            counterexample!(Crash, [node], "{culprit} panicked: {panic}"),
         );
     }
 
@@ -198,7 +203,8 @@ impl Environment<'_> {
         if let Some(external) = nodes.external() {
             self.now = self.now.max(external.now());
         }
-        let node = stepping.or(panic.guest).map(|node| node.to_string());
-        self.report_panic(node.as_deref().unwrap_or("the simulation"), panic);
+        let node = stepping.or(panic.guest);
+        let culprit = node.map_or("the simulation".to_owned(), |node| node.to_string());
+        self.report_panic(node, &culprit, panic);
     }
 }

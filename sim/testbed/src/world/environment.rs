@@ -6,7 +6,7 @@
 
 use std::hash::Hasher;
 
-use netsplit::{LossyQueue, MachineEvent, NodeId, StreamId, Time, Violation};
+use netsplit::{Counterexample, LossyQueue, MachineEvent, NodeId, StreamId, Time, Violation};
 use rustc_hash::FxHasher;
 use tracing::level_filters::LevelFilter;
 use tracing::{debug, info};
@@ -164,6 +164,8 @@ pub(crate) trait Processes {
     fn clients_choose(&self) -> bool;
     /// Checks the invariants that hold after recovery.
     fn check_recovered(&mut self, env: &mut Environment);
+    /// Checks the invariants of a cluster that has not converged in time.
+    fn check_timed_out(&mut self, env: &mut Environment);
 }
 
 impl dyn Processes + '_ {
@@ -446,27 +448,20 @@ impl<'a> Environment<'a> {
 
     /// Reports a violation and ends the run: later violations would only be consequences of this one.
     #[cold]
-    pub(crate) fn violate(&mut self, broken: &'static str, cause: &str, evidence: String) {
+    pub(crate) fn violate(&mut self, broken: &'static str, cause: &str, evidence: Counterexample) {
         info!(target: "world", at = %self.now, violation = true, "VIOLATION of {broken}: {evidence}");
-        self.violations.push(Violation {
-            broken,
-            at: self.now,
-            evidence,
-        });
+        self.violations
+            .push(Violation::new(broken, self.now, evidence));
         cause.clone_into(&mut self.cause);
         self.over = true;
     }
 
     /// Keeps a violation beside the one that the scenario expects. The run goes on, so that the expected one can still occur.
     #[cold]
-    pub(crate) fn violate_too(&mut self, broken: &'static str, evidence: String) {
+    pub(crate) fn violate_too(&mut self, broken: &'static str, evidence: Counterexample) {
         if self.also_violated.iter().all(|it| it.broken != broken) {
-            let at = self.now;
-            self.also_violated.push(Violation {
-                broken,
-                at,
-                evidence,
-            });
+            self.also_violated
+                .push(Violation::new(broken, self.now, evidence));
         }
     }
 

@@ -121,7 +121,7 @@ impl<M: Mode> Nodes<'_, M> {
             at_this_time += 1;
             env.steps += 1;
             if at_this_time > MAX_EVENTS_AT_ONE_TIME {
-                env.report_livelock(&event.describe(&env.ids));
+                env.report_livelock(event.describe(&env.ids));
                 break;
             }
             self.handle(env, event, recovers);
@@ -171,7 +171,7 @@ impl<M: Mode> Nodes<'_, M> {
         });
         // An earlier violation can have left a process in the middle of a step.
         if let Some(panic) = panic.filter(|_| env.violations.is_empty()) {
-            env.report_panic("`gauges` or `hash` of a process", &panic);
+            env.report_panic(None, "`gauges` or `hash` of a process", &panic);
         }
         (gauges, digest)
     }

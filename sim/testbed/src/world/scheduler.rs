@@ -79,18 +79,17 @@ pub(crate) trait ExternalSimulator {
 }
 
 impl<P: Protocol> Event<P> {
-    /// The end of the evidence of a livelock whose last event this is.
+    /// The node of a livelock whose last event this is, and the end of its evidence.
     #[cold]
-    pub(super) fn describe(self, ids: &[NodeId]) -> String {
+    pub(super) fn describe(self, ids: &[NodeId]) -> (Option<NodeId>, String) {
         let id = |slot: u32| ids[slot as usize];
-        match self {
-            Event::Timer { host, .. } => format!("; the last is a timer of {}", id(host)),
-            Event::Flushed { host, .. } => format!("; the last is a flush of {}", id(host)),
-            Event::Deliver { from, to, .. } => {
-                format!("; the last is a message from {} to {}", id(from), id(to))
-            }
-            Event::Segment(_) | Event::Env(_) => String::new(),
-        }
+        let (slot, what) = match self {
+            Event::Timer { host, .. } => (host, "a timer of".to_owned()),
+            Event::Flushed { host, .. } => (host, "a flush of".to_owned()),
+            Event::Deliver { from, to, .. } => (to, format!("a message from {} to", id(from))),
+            Event::Segment(_) | Event::Env(_) => return (None, String::new()),
+        };
+        (Some(id(slot)), format!("; the last is {what} {}", id(slot)))
     }
 
     /// Slot of the host at which the event happens, if it happens at one.

@@ -124,8 +124,11 @@ pub(crate) fn evidence(
     let mut parts = Vec::new();
     for anomaly in &findings.anomalies {
         let mut part = match anomaly.count {
-            0 | 1 => format!("{}: {}\n", anomaly.name, anomaly.text),
-            count => format!("{} ({count} found): {}\n", anomaly.name, anomaly.text),
+            0 | 1 => format!("{}: {}\n", anomaly.name, anomaly.evidence.text),
+            count => format!(
+                "{} ({count} found): {}\n",
+                anomaly.name, anomaly.evidence.text
+            ),
         };
         if !anomaly.operations.is_empty() {
             part += &format!(

@@ -173,7 +173,8 @@ fn sum(mut of_keys: Vec<(&str, Findings)>, is_run: bool) -> Findings {
                     known.lost.extend(anomaly.lost);
                 }
                 None => {
-                    anomaly.text = on_key(&anomaly.text);
+                    anomaly.evidence.text = on_key(&anomaly.evidence.text);
+                    anomaly.evidence.key = Some(key_name(key, is_run).to_string());
                     all.anomalies.push(anomaly);
                 }
             }

@@ -133,11 +133,14 @@ impl Whole<'_, '_> {
         };
         anomalies.sort_by_cached_key(end);
         for it in &anomalies {
-            all.report(it.name, || (it.text.clone(), it.operations.clone()));
+            all.report(it.name, || {
+                (it.evidence.text.clone(), it.operations.clone())
+            });
         }
         let diagram = |it: &Anomaly| render::diagram(self.recorded, &it.operations);
         let shown = anomalies.iter().take(MAX_SHOWN);
-        let mut shown = Vec::from_iter(shown.map(|it| format!("{}:\n\n{}", it.text, diagram(it))));
+        let mut shown =
+            Vec::from_iter(shown.map(|it| format!("{}:\n\n{}", it.evidence, diagram(it))));
         if anomalies.len() > MAX_SHOWN {
             let more = counted(anomalies.len() - MAX_SHOWN, "more anomaly");
             shown.push(format!("and {more}\n"));

@@ -122,7 +122,7 @@ fn independent_keys_are_checked_one_by_one() {
         let report =
             checked(Some(model), &calls(&format!("{valid}{invalid}"))).expect("it is a history");
         let anomaly = &report.findings().anomalies[0];
-        assert!(anomaly.text.starts_with("on the key"), "{report}");
+        assert!(anomaly.evidence.text.starts_with("on the key"), "{report}");
         assert!(
             anomaly
                 .operations

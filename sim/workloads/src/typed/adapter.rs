@@ -5,8 +5,6 @@ use netsplit::{
 };
 use netsplit_checkers::{Findings, Names, Operation, Outcome};
 
-use crate::run::evidence;
-
 /// An operation of a mode in the terms of a checker.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Translation<I, O> {
@@ -217,7 +215,7 @@ impl Sessions {
 struct Sum {
     judged: u64,
     /// Evidence against the first object that has anomalies.
-    violation: Option<(String, Vec<OpId>)>,
+    violation: Option<Judgement>,
     lost: Vec<OpId>,
     /// Why the operations that were judged prove nothing.
     unknown: Option<String>,
@@ -232,7 +230,7 @@ impl Sum {
         self.violation.get_or_insert_with(|| {
             let text =
                 format!("the response to {op} does not fit its request (expected: {expected})");
-            (text, vec![op])
+            Judgement::violated(0, text, [op])
         });
     }
 
@@ -241,10 +239,8 @@ impl Sum {
         Findings::add_allowed(&mut self.allowed, &findings.allowed);
         self.lost
             .extend(findings.lost().filter_map(|it| names.id(it)));
-        if !findings.anomalies.is_empty() {
-            let shown = findings.anomalies.iter().flat_map(|it| &it.operations);
-            let ids = shown.filter_map(|it| names.id(*it));
-            (self.violation).get_or_insert_with(|| (evidence(findings), ids.collect()));
+        if self.violation.is_none() {
+            self.violation = findings.violation(|index| names.id(index));
         }
         match &findings.unknown {
             // Other objects or other seeds may have the evidence. If none has, the count of judged operations shows it.
@@ -260,9 +256,8 @@ impl Sum {
             .unknown
             .or(self.empty.filter(|_| !self.has_decided_object));
         let mut judgement = match (self.violation, unknown) {
-            (Some((text, operations)), _) => {
-                let mut judgement = Judgement::violated(self.judged, text, operations);
-                judgement.lost = self.lost;
+            (Some(mut judgement), _) => {
+                (judgement.judged, judgement.lost) = (self.judged, self.lost);
                 judgement
             }
             // A run that ends early has a reason of its own.

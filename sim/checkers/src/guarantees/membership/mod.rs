@@ -12,8 +12,8 @@ use netsplit::{Membership, NodeId, SortedSet, Span, Time};
 
 use self::calm::{Calm, Timeline};
 use super::prelude::*;
+use crate::Checkers;
 use crate::view_log::{Shown, ViewLog};
-use crate::{Anomaly, Checkers};
 
 /// Names and descriptions of the guarantees.
 pub const GUARANTEES: [(&str, &str); 3] = [
@@ -163,10 +163,10 @@ impl Checker for Members {
 }
 
 /// Keeps the earliest violation.
-fn violate(findings: &mut Findings, at: Time, evidence: impl FnOnce() -> String) {
+fn violate(findings: &mut Findings, at: Time, evidence: impl FnOnce() -> Counterexample) {
     if findings.violated_at.is_none_or(|first| at < first) {
         findings.violated_at = Some(at);
-        findings.anomalies = vec![Anomaly::new("", evidence(), Vec::new())];
+        findings.anomalies = vec![evidence().into()];
     }
 }
 
@@ -229,7 +229,9 @@ fn check_convergence(
         let was_lost = |it: &NodeId| calm.is_first && before.iter().any(|view| holds(view, *it));
         if shown.alive.is_none() || !missing.iter().all(was_lost) {
             violate(findings, due, || {
-                format!(
+                counterexample!(
+                    WrongMembers,
+                    [observer, missing[..]],
                     "{}, and {} (expected: all of [{}], within {bound})",
                     describe(observer, shown),
                     last_change(calm),
@@ -247,7 +249,9 @@ fn check_accuracy((calm, from): (&Calm, Time), views: &ViewLog, findings: &mut F
             let is_lost = |it: &NodeId| holds(&pair[0], *it) && !holds(&pair[1], *it);
             if let Some(lost) = others(calm, observer).find(is_lost) {
                 violate(findings, pair[1].at, || {
-                    format!(
+                    counterexample!(
+                        WrongMembers,
+                        [observer, lost],
                         "{observer} declares {lost} dead, but {lost} runs, and {}; {}",
                         last_change(calm),
                         describe(observer, &pair[1])
@@ -268,7 +272,9 @@ fn check_detection(
         for shown in shown_in(views, observer, due, calm.until) {
             if let Some((dead, since)) = calm.dead.iter().find(|(it, _)| holds(shown, *it)) {
                 violate(findings, shown.at.max(due), || {
-                    format!(
+                    counterexample!(
+                        WrongMembers,
+                        [observer, dead],
                         "{observer} holds {dead} alive, which is down or paused since {since}, and {} \
                          (expected: detected within {bound}); {}",
                         last_change(calm),

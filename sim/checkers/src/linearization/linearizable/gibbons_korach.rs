@@ -71,7 +71,7 @@ pub(super) fn check(history: &KeyHistory, calls: Calls<'_>) -> KeyResult {
 /// The evidence for two versions that were in place at once.
 fn overlap(history: &KeyHistory, calls: Calls<'_>, one: &Version, two: &Version) -> KeyEvidence {
     if one.is_initial() {
-        return history.violation(calls, &[one.last, two.first], |ops| {
+        return history.stale_read(calls, &[one.last, two.first], |ops| {
             format!(
                 "{} although {} had returned before it was invoked",
                 ops[0], ops[1]
@@ -81,7 +81,7 @@ fn overlap(history: &KeyHistory, calls: Calls<'_>, one: &Version, two: &Version)
     if two.written > one.first_returned {
         // The second version replaced the first one, which was observed again.
         let ops = [one.last, two.first, one.first, two.writer];
-        return history.violation(calls, &ops, |ops| stale(ops, two.first == two.writer));
+        return history.stale_read(calls, &ops, |ops| stale(ops, two.first == two.writer));
     }
     history.violation(calls, &[one.first, one.last, two.first, two.last], |ops| {
         format!(
@@ -110,14 +110,14 @@ fn stale(ops: &[&Call], is_named: bool) -> String {
 fn inside(history: &KeyHistory, calls: Calls<'_>, outer: &Version, inner: &Version) -> KeyEvidence {
     let (late, early) = (inner.first, inner.last);
     if outer.is_initial() {
-        return history.violation(calls, &[outer.last, late], |ops| {
+        return history.stale_read(calls, &[outer.last, late], |ops| {
             format!(
                 "{} although {} had returned before it was invoked",
                 ops[0], ops[1]
             )
         });
     }
-    history.violation(calls, &[outer.last, late, outer.first, early], |ops| {
+    history.stale_read(calls, &[outer.last, late, outer.first, early], |ops| {
         stale(ops, early == late)
     })
 }

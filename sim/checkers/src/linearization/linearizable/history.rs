@@ -3,6 +3,7 @@
 use hashbrown::HashMap;
 use hashbrown::hash_map::Entry;
 use netsplit::kv::{Request, Response, Value};
+use netsplit::{Counterexample, ViolationKind, counterexample};
 use rustc_hash::FxBuildHasher;
 
 use super::mismatches;
@@ -35,7 +36,7 @@ impl Calls<'_> {
 }
 
 /// A proof that the operations on a key are not linearizable, as text.
-pub(super) type KeyEvidence = String;
+pub(super) type KeyEvidence = Counterexample;
 
 /// Whether the operations on a key are linearizable.
 pub(super) type KeyResult = Result<(), KeyEvidence>;
@@ -245,7 +246,11 @@ impl KeyHistory {
                 continue;
             }
             let Some((kind, value, revision)) = interpret(call) else {
-                return Err(format!("{call} is not a valid response to the request"));
+                return Err(counterexample!(
+                    WrongAnswer,
+                    [call],
+                    "{call} is not a valid response to the request"
+                ));
             };
             let answered = call.response.is_some();
             let written = kind != Kind::Read || value.is_some();
@@ -500,7 +505,20 @@ impl KeyHistory {
     ) -> KeyEvidence {
         let calls = ops.iter().map(|&op| calls.get(self.ops[op as usize].call));
         let calls: Vec<Call> = calls.collect();
-        describe(&calls.iter().collect::<Vec<_>>())
+        let text = describe(&calls.iter().collect::<Vec<_>>());
+        Counterexample::new(ViolationKind::WrongAnswer, text).about(&calls[..])
+    }
+
+    /// The same if the first of the operations has observed a version that was already replaced.
+    pub(super) fn stale_read(
+        &self,
+        calls: Calls<'_>,
+        ops: &[u32],
+        describe: impl FnOnce(&[&Call]) -> String,
+    ) -> KeyEvidence {
+        let mut evidence = self.violation(calls, ops, describe);
+        evidence.kind = ViolationKind::StaleRead;
+        evidence
     }
 }
 

@@ -5,7 +5,8 @@ use std::fmt;
 use std::hash::{Hash, Hasher};
 
 use netsplit::sequential::ModelState;
-use netsplit::{NodeId, OpId};
+use netsplit::violation::Mention;
+use netsplit::{Counterexample, NodeId, OpId, Subject, counterexample};
 
 use crate::Findings;
 use crate::history::Exchange;
@@ -47,17 +48,27 @@ impl RecordedCall<'_> {
     fn is_answered(&self) -> bool {
         self.exchange.response.is_some()
     }
+
+    /// As in `c2 pop -> v7`.
+    fn description(&self) -> String {
+        let (client, request) = (self.client, self.exchange.request);
+        match self.exchange.response {
+            Some(response) => format!("{client} {request} -> {response}"),
+            None => format!("{client} {request} -> no response"),
+        }
+    }
 }
 
 /// As in `c2 pop -> v7 (#41)`.
 impl fmt::Display for RecordedCall<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} {} -> ", self.client, self.exchange.request)?;
-        match self.exchange.response {
-            Some(response) => write!(f, "{response}")?,
-            None => f.write_str("no response")?,
-        }
-        write!(f, " ({})", self.op)
+        write!(f, "{} ({})", self.description(), self.op)
+    }
+}
+
+impl Subject for RecordedCall<'_> {
+    fn cite(&self, evidence: &mut Counterexample) {
+        evidence.add_operation(self.op, Mention::Inline(self.description()));
     }
 }
 
@@ -65,7 +76,7 @@ impl fmt::Display for RecordedCall<'_> {
 enum ObjectResult {
     Holds,
     /// The position of the response that no order explains, and the evidence.
-    Violated(u64, String),
+    Violated(u64, Counterexample),
     Unknown,
 }
 
@@ -116,7 +127,7 @@ fn check_object(model: &dyn Model, calls: &[&RecordedCall<'_>], budget: &mut u64
     let mut path: Vec<(usize, ModelState)> = Vec::new();
     let mut memo: BTreeSet<(DoneSet, ModelState)> = BTreeSet::new();
     // The dead end with the fewest responses left to explain.
-    let mut deepest: Option<(usize, String)> = None;
+    let mut deepest: Option<(usize, Counterexample)> = None;
     // The latest response at which the search was stuck.
     let mut unexplained = 0;
     let (mut at, mut tries) = (events.first(), 0);
@@ -135,8 +146,8 @@ fn check_object(model: &dyn Model, calls: &[&RecordedCall<'_>], budget: &mut u64
                 deepest = Some((missing, evidence(last, &open, !order.is_empty())));
             }
             let Some((call, before)) = path.pop() else {
-                let evidence = deepest.map(|(_, evidence)| evidence);
-                return ObjectResult::Violated(unexplained, evidence.unwrap_or_default());
+                let violated = |(_, evidence)| ObjectResult::Violated(unexplained, evidence);
+                return deepest.map_or(ObjectResult::Unknown, violated);
             };
             state = before;
             done.remove(call);
@@ -244,7 +255,9 @@ fn order_against_real_time(
     });
     let (position, call, (higher, earlier)) =
         inversions.min_by_key(|(_, call, _)| call.returned)?;
-    let evidence = format!(
+    let evidence = counterexample!(
+        WrongAnswer,
+        [call, earlier],
         "{call} has position {position}, but was invoked after {earlier} returned with position {higher}"
     );
     Some(ObjectResult::Violated(call.returned, evidence))
@@ -278,17 +291,15 @@ fn evidence(
     last: Option<&RecordedCall<'_>>,
     open: &[&RecordedCall<'_>],
     has_positions: bool,
-) -> String {
-    let listed = |has_response: bool| {
-        let mut calls = open
-            .iter()
-            .filter(|call| call.is_answered() == has_response);
-        let mut shown: Vec<String> = calls
-            .by_ref()
-            .take(SHOWN)
-            .map(ToString::to_string)
-            .collect();
-        if let more @ 1.. = calls.count() {
+) -> Counterexample {
+    let those = |has_response| {
+        open.iter()
+            .filter(move |call| call.is_answered() == has_response)
+    };
+    let shown = |has_response| Vec::from_iter(those(has_response).take(SHOWN));
+    let listed = |has_response| {
+        let mut shown = Vec::from_iter(shown(has_response).iter().map(ToString::to_string));
+        if let more @ 1.. = those(has_response).skip(SHOWN).count() {
             shown.push(format!("{more} more"));
         }
         shown.join("; ")
@@ -303,7 +314,9 @@ fn evidence(
         None => "at first".to_owned(),
     };
     let claimed = if has_positions { " and positions" } else { "" };
-    format!(
+    counterexample!(
+        WrongAnswer,
+        [last, shown(true)[..], shown(false)[..]],
         "no order of the operations explains their responses{claimed}: {after}, none of these can come next: {}{unknown}",
         listed(true)
     )

@@ -83,7 +83,13 @@ impl Register {
 
     /// Checks operations on this register, which held `start` before them; none for a value that no operation observed.
     pub fn check(&self, ops: &[RegisterOp], start: Option<u32>, budget: u64) -> Findings {
-        let violated = || Findings::violated("no order of the operations explains them".into());
+        let violated = || {
+            Findings::violated(netsplit::counterexample!(
+                WrongAnswer,
+                [],
+                "no order of the operations explains them"
+            ))
+        };
         let in_order = || match self.has_order(ops, start, budget)? {
             true => Some(Findings::default()),
             false => Some(violated()),

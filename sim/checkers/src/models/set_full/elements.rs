@@ -68,7 +68,7 @@ pub(super) fn list(checker: &Checker<'_>, reads: &[Read<'_>]) -> Findings {
             .last()
             .map(|read| history[*read].returned);
         let is_later_kind = (anomaly.name != "duplicate", anomaly.name != "unexpected");
-        (returned, is_later_kind, anomaly.text.clone())
+        (returned, is_later_kind, anomaly.evidence.text.clone())
     });
     findings.judged = judged;
     findings.count("never-read-count", never_read);

@@ -71,5 +71,5 @@ fn assert_shows(findings: &Findings, name: &str, operations: &[usize], words: &s
     let anomaly = findings.anomalies.iter().find(|it| it.name == name);
     let anomaly = anomaly.unwrap_or_else(|| panic!("no {name} in {findings:?}"));
     assert_eq!(anomaly.operations, operations, "{anomaly:?}");
-    assert!(anomaly.text.contains(words), "{anomaly:?}");
+    assert!(anomaly.evidence.text.contains(words), "{anomaly:?}");
 }

@@ -202,7 +202,7 @@ fn set_lists_each_element_with_the_first_read_that_shows_it() {
     let listed = findings
         .anomalies
         .iter()
-        .map(|found| format!("{} {:?}: {}", found.name, found.operations, found.text));
+        .map(|found| format!("{} {:?}: {}", found.name, found.operations, found.evidence));
     assert_eq!(
         Vec::from_iter(listed),
         [
@@ -257,7 +257,7 @@ fn unique_ids_convicts_each_repetition() {
         "#0 and #2 both got 5",
     );
     assert_eq!(
-        check(&[5, 6, 5, 6], true).anomalies[1].text,
+        check(&[5, 6, 5, 6], true).anomalies[1].evidence.text,
         "6 was issued twice"
     );
     assert!(check(&[5, 6], false).holds());

@@ -88,7 +88,7 @@ pub(super) fn text(record: &Record) -> String {
     let violations = run
         .violations
         .iter()
-        .map(|it| (it.broken, Edn::text(&it.evidence)));
+        .map(|it| (it.broken, Edn::text(&it.text())));
     let mut violations = Vec::from_iter(violations);
     violations.sort_by_key(|it| it.0);
     violations.dedup_by_key(|it| it.0);
@@ -206,7 +206,7 @@ fn workload(findings: &Findings) -> Edn {
         let examples = findings.anomalies.iter().map(|it| {
             let entries = [
                 ("count", Edn::plain(&it.count)),
-                ("example", Edn::text(&it.text)),
+                ("example", Edn::text(&it.evidence.text)),
             ];
             (it.name, Edn::map(entries))
         });

@@ -48,7 +48,7 @@ pub(crate) fn all() -> Vec<Trial> {
                         run.violations, run.unknown
                     );
                 };
-                let evidence = &violation.evidence;
+                let evidence = &violation.text();
                 assert_eq!(violation.broken, invariant, "{evidence}");
                 assert!(
                     parts.iter().all(|part| evidence.contains(part)),

@@ -54,19 +54,16 @@ impl Server {
         };
         if let Err(InvariantViolation {
             invariant,
-            evidence,
-            ..
+            mut evidence,
         }) = run.statements.add(statement)
         {
-            run.fail(
-                if leads { ONE_LEADER } else { invariant },
-                format!("{evidence}\n  its line: {}", printable(line, 300)),
-            );
+            evidence.text += &format!("\n  its line: {}", printable(line, 300));
+            run.fail(if leads { ONE_LEADER } else { invariant }, evidence);
         }
     }
 
     /// How the last reports of these servers differ, if they do.
-    pub(crate) fn disagreement(&self, servers: &[netsplit::NodeId]) -> Option<String> {
+    pub(crate) fn disagreement(&self, servers: &[netsplit::NodeId]) -> Option<InvariantViolation> {
         self.shared.borrow().statements.disagreement(servers)
     }
 

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use netsplit::{Span, Time};
+use netsplit::{Counterexample, Span, Time, counterexample};
 use netsplit_supervisor::{CommandId, Crash, Ending, MissingProgram};
 
 use super::Server;
@@ -130,7 +130,7 @@ impl Server {
         is_damaged && !self.has_disk_error || run.is_control()
     }
 
-    pub(super) fn fail_for_crash(&self, run: &mut Run, evidence: String) {
+    pub(super) fn fail_for_crash(&self, run: &mut Run, evidence: Counterexample) {
         run.has_crashed_after_start |= run.ready.contains(&self.me);
         run.fail(KEEPS_RUNNING, evidence);
     }
@@ -148,11 +148,13 @@ impl Server {
         {
             self.fail_for_crash(
                 run,
-                format!(
-                    "a process of {} has crashed: {crash}{}",
-                    self.me,
-                    self.last_lines()
-                ),
+                counterexample!(
+                    Crash,
+                    [self.me],
+                    "a process of {} has crashed: {crash}",
+                    self.me
+                )
+                .quoting(&self.last_lines()),
             );
         }
     }

@@ -1,6 +1,6 @@
 //! What the end of a server's program means: a failure, a restart, or a job that is done.
 
-use netsplit::{Outbox, Span};
+use netsplit::{Outbox, Span, counterexample};
 use netsplit_supervisor::Ending;
 
 use super::{Phase, Server};
@@ -31,7 +31,10 @@ impl Server {
         }
         let is_crash = !self.is_ended_by_operator(ending) && !self.is_crash_excused(run);
         if let Some(crash) = self.symptoms.crash(ending).filter(|_| is_crash) {
-            return self.fail_for_crash(run, format!("{me} {crash}{log}"));
+            return self.fail_for_crash(
+                run,
+                counterexample!(Crash, [me], "{me} {crash}").quoting(&log),
+            );
         }
         if self.is_asked_to_stop {
             return self.links.stop("was asked to stop", out);
@@ -41,7 +44,8 @@ impl Server {
                 let words = joined(&self.installation.commands[index].words, " ");
                 return run.fail(
                     KEEPS_RUNNING,
-                    format!("`{}` on {me} {ending}{log}", printable(words, 200)),
+                    counterexample!(Crash, [me], "`{}` on {me} {ending}", printable(words, 200))
+                        .quoting(&log),
                 );
             }
             self.phase = Phase::Starting(index + 1);
@@ -69,7 +73,10 @@ impl Server {
         let may_exit = self.system.class(me).may_exit || run.is_control();
         match run.storages.get_mut(&me) {
             _ if *ending == Ending::EndlessLoop => {
-                run.fail(KEEPS_RUNNING, format!("{me} {ending}{log}"));
+                run.fail(
+                    KEEPS_RUNNING,
+                    counterexample!(Livelock, [me], "{me} {ending}").quoting(log),
+                );
             }
             _ if self.has_disk_error => self.links.stop("exited after an error of its disk", out),
             _ if self.is_ended_by_operator(ending) => self.links.stop("ended after a signal", out),
@@ -95,9 +102,15 @@ impl Server {
             _ if may_exit => self.links.stop("exited", out),
             _ if is_clean && !run.ready.contains(&me) => {
                 let hint = "before it was ready. A server must stay in the foreground";
-                run.fail(KEEPS_RUNNING, format!("{me} {ending} {hint}{log}"));
+                run.fail(
+                    KEEPS_RUNNING,
+                    counterexample!(Crash, [me], "{me} {ending} {hint}").quoting(log),
+                );
             }
-            _ => run.fail(KEEPS_RUNNING, format!("{me} {ending}{log}")),
+            _ => run.fail(
+                KEEPS_RUNNING,
+                counterexample!(Crash, [me], "{me} {ending}").quoting(log),
+            ),
         }
     }
 

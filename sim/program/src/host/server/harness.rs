@@ -1,6 +1,6 @@
 //! The test commands and the health check of a server.
 
-use netsplit::{Outbox, Span, Time};
+use netsplit::{Outbox, Span, Time, counterexample};
 use netsplit_supervisor::{CommandId, Ending};
 use netsplit_testbed::run::tested::PropertyKind;
 
@@ -122,8 +122,12 @@ impl Server {
                 )),
                 Kill::Hangs(calm, waited) => {
                     run.assertions.note(&name, PropertyKind::Command, Some(false));
-                    let text = format!("the test command `{name}` hangs: it has not ended {waited} after the last fault, and takes {calm} without faults");
-                    run.fail(COMMANDS_SUCCEED, text + &waits());
+                    let evidence = counterexample!(
+                        FailedTest,
+                        [],
+                        "the test command `{name}` hangs: it has not ended {waited} after the last fault, and takes {calm} without faults"
+                    );
+                    run.fail(COMMANDS_SUCCEED, evidence.quoting(&waits()));
                 }
             }
             guest.kill_command(*id);
@@ -190,7 +194,8 @@ impl Server {
         if !has_passed {
             run.fail(
                 COMMANDS_SUCCEED,
-                format!("the test command `{name}` {ending}{}", self.last_lines()),
+                counterexample!(FailedTest, [], "the test command `{name}` {ending}")
+                    .quoting(&self.last_lines()),
             );
         }
         true

@@ -6,7 +6,7 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use netsplit::hash::mix;
-use netsplit::{Span, Time};
+use netsplit::{Span, Time, counterexample};
 
 use super::ScheduledFault;
 use super::starts::Start;
@@ -106,7 +106,9 @@ impl Environment<'_> {
             && has_exited
             && servers.iter().all(|server| !server.up)
         {
-            let evidence = format!(
+            let evidence = counterexample!(
+                Crash,
+                [node],
                 "no server runs at the end of the test; {node} has exited at {at}, without a fault: {reason}"
             );
             self.violate("keeps_running", "", evidence);

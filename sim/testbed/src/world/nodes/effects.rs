@@ -113,7 +113,7 @@ impl<M: Mode> Nodes<'_, M> {
             false => self.invariants.after_step(&view, id, found),
         }
         if !self.found_violations.is_empty() {
-            self.report_violations(env);
+            self.report_violations(env, Some(id));
         }
     }
 

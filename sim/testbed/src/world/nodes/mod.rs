@@ -160,15 +160,19 @@ impl<M: Mode> Nodes<'_, M> {
         )
     }
 
-    /// Reports violated invariants.
+    /// Reports violated invariants. One that names no node is about the server that has just taken a step, if there is one.
     #[cold]
-    pub(crate) fn report_violations(&mut self, env: &mut Environment) {
+    pub(crate) fn report_violations(&mut self, env: &mut Environment, stepped: Option<NodeId>) {
         let known = <M::Invariants as Invariants<M>>::NAMES;
         for InvariantViolation {
             invariant,
-            evidence,
+            mut evidence,
         } in std::mem::take(&mut self.found_violations)
         {
+            // Real servers report a failure with the next step of any server.
+            if evidence.nodes.is_empty() && !M::EXTRAS.hosts_programs {
+                evidence.nodes.extend(stepped);
+            }
             assert!(
                 known.contains(&invariant),
                 "`{invariant}` is not among `Invariants::NAMES`, {known:?}"
@@ -508,6 +512,18 @@ impl<M: Mode> Processes for Nodes<'_, M> {
         };
         self.invariants
             .after_calm(&view, &mut self.found_violations);
-        self.report_violations(env);
+        self.report_violations(env, None);
+    }
+
+    fn check_timed_out(&mut self, env: &mut Environment) {
+        let view = View {
+            scenario: self.scenario,
+            nodes: &self.all,
+            events: &self.events,
+            env,
+        };
+        self.invariants
+            .after_timeout(&view, &mut self.found_violations);
+        self.report_violations(env, None);
     }
 }

@@ -13,7 +13,7 @@
 
 use std::fmt::Debug;
 
-use netsplit::{Damage, Mode, NodeId};
+use netsplit::{Damage, Mode, NodeId, counterexample};
 
 use super::Nodes;
 use super::participant::Participant;
@@ -112,7 +112,11 @@ impl<M: Mode> Nodes<'_, M> {
             rewrites.spent_bytes += bytes as u64;
         }
         if let Some(evidence) = evidence {
-            env.violate(REWRITE_KEEPS_STATE, "", evidence);
+            env.violate(
+                REWRITE_KEEPS_STATE,
+                "",
+                counterexample!(BrokenInvariant, [id], "{evidence}"),
+            );
         }
     }
 }
