@@ -36,7 +36,7 @@ pub(super) static ALL: &[InjectedBug<Server>] = netsplit::bugs! {
     forgets_that_it_was_wiped: "a server with an empty disk takes part again under its old id" => election::ForgetsThatItWasWiped::default(),
     replication::ignores_failed_flushes: "a server does not stop after a failed flush, and trusts the next one",
     replication::match_from_reject_hint: "a leader takes the hint in a rejection for a matching entry",
-    replication::truncates_at_every_append: "a follower removes all entries after those of an append, even if it is delayed, and the leader repeats each rejected probe",
+    replication::truncates_at_every_append: "a follower removes all entries after those of an append, even if it is delayed",
     replication::reads_before_first_commit: "a leader answers a read before it has committed an entry of its term",
     stale_transfer_target: "a leader that is elected again still waits for the target of its last leadership transfer" => election::StaleTransferTarget(None),
     forgets_its_term: "a restarted server does not remember its term" => election::ForgetsItsTerm,

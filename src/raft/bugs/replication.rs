@@ -9,7 +9,6 @@ use netsplit::{Effect, Incarnation, Input, NodeId, Now, Process, SortedSet, Span
 use super::super::Raft;
 use super::super::log::{Command, Entry, Index, Session};
 use super::super::message::{Message, Timer};
-use super::super::progress::ReplicationState;
 use super::super::server::{Role, Server};
 use super::super::state_machine::{Applied, ApplyResult};
 use super::super::storage::Record;
@@ -271,20 +270,6 @@ pub(super) fn match_from_reject_hint(server: &mut Server, now: Now, mut input: I
     server.step(now, input, out);
 }
 
-/// Sends a probe again at once, although the follower has lost the acknowledged entry before it.
-fn repeat_rejected_probe(server: &mut Server, input: &In, out: &mut Out) {
-    if let Input::Delivered(from, Message::AppendRejected { term, prev, .. }) = *input
-        && term == server.durable.term
-        && let Role::Leader(leader) = &mut server.role
-        && let Some(follower) = leader.followers.iter_mut().find(|it| it.id == from)
-        && (prev, prev.next()) == (follower.matched, follower.next)
-        && let ReplicationState::Probe { waiting } = &mut follower.state
-    {
-        *waiting = false;
-        server.send_missing_entries(from, out);
-    }
-}
-
 pub(super) fn truncates_at_every_append(server: &mut Server, now: Now, input: In, out: &mut Out) {
     let end = match &input {
         Input::Delivered(_, Message::Append { prev, entries, .. }) => {
@@ -292,8 +277,6 @@ pub(super) fn truncates_at_every_append(server: &mut Server, now: Now, input: In
         }
         _ => None,
     };
-    // Stored scenarios of release 0.1.0 expect the resulting message storm.
-    repeat_rejected_probe(server, &input, out);
     server.step(now, input, out);
     if let Some(end) = end {
         while server.durable.log.last().index > end.max(server.commit) {
