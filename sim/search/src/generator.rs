@@ -52,7 +52,15 @@ impl<'a> Generator<'a> {
 
     /// The scenario of a seed, ready to run.
     pub fn read(self, seed: u64) -> Result<Box<dyn Runnable>, ScenarioError> {
-        self.of_seed(seed)?.read(&|source| self.mode.read(&source))
+        Ok(self.read_with_parts(seed)?.0)
+    }
+
+    /// The scenario of a seed, and the names of its shape and its motifs.
+    pub(crate) fn read_with_parts(
+        self,
+        seed: u64,
+    ) -> Result<(Box<dyn Runnable>, Vec<String>), ScenarioError> {
+        self.of_seed(seed)?.read(&|source| self.mode.read(source))
     }
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
-use netsplit_testbed::generate::{BlackBox, Overrides, parts_of};
+use netsplit_testbed::generate::{BlackBox, Overrides};
 use netsplit_testbed::modes::AnyMode;
 use netsplit_testbed::run::executed::Executed;
 use netsplit_testbed::run::kept;
@@ -162,7 +162,12 @@ impl SeedResult {
     }
 
     /// Result of a run. A generated scenario passes even if a fault had no matching target.
-    fn of(generator: Generator, scenario: &dyn Runnable, run: Run) -> SeedResult {
+    fn of(
+        generator: Generator,
+        scenario: &dyn Runnable,
+        parts: Vec<String>,
+        run: Run,
+    ) -> SeedResult {
         let (mode, overrides) = (generator.mode.name(), generator.overrides);
         let unknown = run.unknown[run.missed..].to_vec();
         let verdict = match run.verdict() {
@@ -219,7 +224,7 @@ impl SeedResult {
             majority_outage_ms: run
                 .majority_outage
                 .map(|it| it.lasted.as_nanos() / 1_000_000),
-            parts: parts_of(&scenario.source().text),
+            parts,
             properties: run.tested.properties,
             goals: run.goals,
             executed: run.executed,
@@ -244,9 +249,9 @@ pub fn sweep(
 ) -> Result<(), ScenarioError> {
     let run = |seed| {
         kept::allow();
-        let scenario = generator.read(seed)?;
+        let (scenario, parts) = generator.read_with_parts(seed)?;
         let run = scenario.run(seed, Backend::Default);
-        Ok(SeedResult::of(generator, &*scenario, run))
+        Ok(SeedResult::of(generator, &*scenario, parts, run))
     };
     seeds.run(run, take)
 }

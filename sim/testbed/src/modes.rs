@@ -62,8 +62,8 @@ pub trait AnyMode: Sync {
         seed: u64,
         overrides: Overrides,
     ) -> Result<Box<dyn Runnable>, ScenarioError> {
-        self.generator(seed, overrides)?
-            .read(&|source| self.read(&source))
+        let generator = self.generator(seed, overrides)?;
+        Ok(generator.read(&|source| self.read(source))?.0)
     }
     /// Whether its generated scenarios are variants of a file, whose path is the option `file`. `sweep` then takes the file in place
     /// of the mode.

@@ -4,7 +4,9 @@
 //! drift takes at most a sixth, and the faults share the rest.
 
 use netsplit::Span;
+use netsplit_format::document::Document;
 
+use super::plan::text;
 use crate::random::rng::Rng;
 use crate::scenario::Setup;
 use crate::setup::resources::{ClockSetup, MAX_DRIFT_PPM};
@@ -62,9 +64,10 @@ pub(super) fn margin(setup: &Setup) -> Option<Span> {
     Some(limit - limit / 6 - setup.clock.offset * 2)
 }
 
-/// The table `[clock]`.
-pub(super) fn table(ClockSetup { offset, drift_ppm }: ClockSetup) -> String {
-    format!("\n[clock]\noffset = \"{offset}\"\ndrift = \"{drift_ppm}ppm\"\n")
+/// Sets the table `[clock]`.
+pub(super) fn set(settings: &mut Document, ClockSetup { offset, drift_ppm }: ClockSetup) {
+    settings.set(&["clock", "offset"], text(offset));
+    settings.set(&["clock", "drift"], text(format!("{drift_ppm}ppm")));
 }
 
 #[cfg(test)]

@@ -1,252 +1,191 @@
 //! Combinations of faults that independent random choices rarely produce.
 
 use netsplit::Span;
-use netsplit_format::source::quoted;
 
-use super::fault_kinds::is_possible;
-use crate::random::rng::Rng;
-use crate::scenario::{ModeInfo, Setup};
+use super::plan::{FaultEffect, percent};
+use super::stage::Stage;
+use crate::faults::target::Target::{All, Any, Clients, Others, ThatNode};
 
-/// One combination of faults for a scenario with a theme, or none. Faults can wait for the `events`.
-pub(super) fn generate(
-    rng: &mut Rng,
-    mode: &ModeInfo,
-    scenario: &Setup,
-    events: &[&str],
-) -> String {
+/// Adds one combination of faults to a scenario with a theme, or none.
+pub(super) fn add(stage: &mut Stage) {
     // Most combinations repeat.
-    if mode.generator.often == 1 {
-        return String::new();
+    if stage.mode.generator.often == 1 {
+        return;
     }
-    match rng.below(100) {
-        0..10 => minority_with_clients(rng, mode, scenario),
-        10..20 => messages_of_earlier_incarnation(rng, mode, scenario),
-        20..30 => late_copies(rng, mode, scenario),
-        30..40 => successive_leaders(rng, mode, scenario),
-        40..50 => crashes_during_flushes(rng, mode, scenario),
-        50..62 => instant_restarts(rng, mode, scenario, events),
-        62..68 => isolation_with_late_copies(rng, mode, scenario),
-        68..73 => clients_lose_a_server(rng, mode, scenario),
-        _ => String::new(),
+    match stage.rng.below(100) {
+        0..10 => minority_with_clients(stage),
+        10..20 => messages_of_earlier_incarnation(stage),
+        20..30 => late_copies(stage),
+        30..40 => successive_leaders(stage),
+        40..50 => crashes_during_flushes(stage),
+        50..62 => instant_restarts(stage),
+        62..68 => isolation_with_late_copies(stage),
+        68..73 => clients_lose_a_server(stage),
+        _ => {}
     }
-}
-
-pub(super) fn allows_flaky_link(mode: &ModeInfo, packet_fault: &str) -> bool {
-    !mode.excludes("flaky_link") && !mode.excludes(packet_fault)
-}
-
-/// A `[[fault]]` that lasts for the whole fault phase.
-pub(super) fn lasting(scenario: &Setup, fault: &str) -> String {
-    let length = scenario.length;
-    format!("\n[[fault]]\nat = \"0s\"\nfor = \"{length}\"\n{fault}\n")
-}
-
-/// Quoted names of half of the clients, for a list.
-pub(super) fn every_second_client(scenario: &Setup) -> String {
-    let clients = scenario.nodes().split_off(scenario.servers.len());
-    let clients = clients.iter().step_by(2).map(|it| format!("\"{it}\""));
-    clients.collect::<Vec<_>>().join(", ")
 }
 
 /// All flushes take longer than round trips.
-fn slow_disks(rng: &mut Rng, scenario: &Setup) -> String {
-    let flush = rng.span(Span::millis(40), Span::millis(150));
-    let factor = (flush.as_nanos() / scenario.disk.flush.max.as_nanos().max(1)).clamp(2, 10_000);
-    lasting(
-        scenario,
-        &format!("slow_disk = {{ on = \"all\", factor = {factor} }}"),
-    )
+fn slow_disks(stage: &mut Stage) {
+    let flush = stage.rng.span(Span::millis(40), Span::millis(150));
+    let factor = flush.as_nanos() / stage.setup.disk.flush.max.as_nanos().max(1);
+    let factor = factor.clamp(2, 10_000) as u32;
+    stage.add_lasting(FaultEffect::slowdown("slow_disk", All, factor));
 }
 
 /// Messages of all kinds have late copies.
-fn late_duplicates(rng: &mut Rng, scenario: &Setup) -> String {
-    let share = rng.between(10, 50);
-    lasting(
-        scenario,
-        &format!("flaky_link = {{ late_duplicate = 0.{share} }}"),
-    )
+fn late_duplicates(stage: &mut Stage) {
+    let share = percent(stage.rng.between(10, 50));
+    stage.add_lasting(FaultEffect::of("flaky_link").with("late_duplicate", share));
 }
 
 /// Servers restart within a round trip, some of them again soon after an event. No peer notices, and the new incarnation gets
 /// the responses to the requests of the old one.
-fn instant_restarts(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup, events: &[&str]) -> String {
-    let end = rng.one(&["crash", "power_loss"]);
-    if !is_possible(mode, scenario, end) {
-        return String::new();
+fn instant_restarts(stage: &mut Stage) {
+    let end = stage.rng.one(&["crash", "power_loss"]);
+    if !stage.has_repeated(end) {
+        return;
     }
-    let mut text = String::new();
-    if rng.often(50) && allows_flaky_link(mode, "late_duplicate") {
-        text += &late_duplicates(rng, scenario);
+    if stage.rng.often(50) && stage.has_packet_fault("late_duplicate") {
+        late_duplicates(stage);
     }
-    if rng.often(50) && is_possible(mode, scenario, "slow_disk") {
-        text += &slow_disks(rng, scenario);
+    if stage.rng.often(50) && stage.has_repeated("slow_disk") {
+        slow_disks(stage);
     }
-    let target = rng.one(&["any", mode.chief().unwrap_or("any")]);
-    let mut restarts = vec![format!("{end} = {}", quoted(target))];
-    if !events.is_empty() {
-        let event = quoted(rng.one(events));
-        let delay = rng.span(Span::millis(10), Span::millis(200));
-        restarts.push(format!(
-            "after = {event}\ndelay = \"0s..{delay}\"\n{end} = \"that_node\""
-        ));
+    let target = stage.rng.one(&[Any, stage.chief().unwrap_or(Any)]);
+    let mut restarts = vec![(target, None, Span::ZERO)];
+    if !stage.events.is_empty() {
+        let event = stage.rng.one(&stage.events);
+        let delay = stage.rng.span(Span::millis(10), Span::millis(200));
+        restarts.push((ThatNode, Some(event), delay));
     }
-    let length = scenario.length;
-    for restart in restarts {
-        let (at, every) = (length / 8, rng.range(length / 64, length / 8));
-        text +=
-            &format!("\n[[fault]]\nat = \"{at}\"\nevery = \"{every}\"\nfor = \"1ms\"\n{restart}\n");
+    let length = stage.setup.length;
+    for (target, event, delay) in restarts {
+        let every = stage.rng.range(length / 64, length / 8);
+        let restart = stage.hit(end, &target, length / 8, Span::millis(1));
+        restart.every(every).after(event).within(delay);
     }
-    text
 }
 
 /// A server is cut off from its peers, and still gets copies of their earlier messages, which can pass for new confirmations.
 /// Its links lose every new message, since a partition would also drop those copies.
-fn isolation_with_late_copies(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) -> String {
-    let allows = |key| allows_flaky_link(mode, key);
-    if !allows("late_duplicate") || !allows("loss") || !is_possible(mode, scenario, "partition") {
-        return String::new();
+fn isolation_with_late_copies(stage: &mut Stage) {
+    let is_flaky = stage.has_packet_fault("late_duplicate") && stage.has_packet_fault("loss");
+    if !is_flaky || !stage.has_repeated("partition") {
+        return;
     }
-    let server = rng.one(&scenario.servers).to_string();
-    let server = quoted(mode.chief().unwrap_or(&server));
-    let period = rng.span(scenario.length / 16, scenario.length / 4);
-    let links = [("from", "to"), ("to", "from")].map(|(own, other)| {
-        format!(
-            "\n[[fault]]\nat = \"{period}\"\nevery = \"{period}\"\nfor = \"{}\"\n\
-             flaky_link = {{ {own} = {server}, {other} = \"all\", loss = 1.0 }}\n",
-            period / 2,
-        )
-    });
-    late_duplicates(rng, scenario) + &links.concat()
+    let (server, length) = (stage.chief().unwrap_or(stage.server()), stage.setup.length);
+    let period = stage.rng.span(length / 16, length / 4);
+    late_duplicates(stage);
+    for (own, other) in [("from", "to"), ("to", "from")] {
+        let links = FaultEffect::of("flaky_link").with(own, &server);
+        let loss = links.with(other, All).with("loss", percent(100));
+        stage.plan.add(period, period / 2, loss).every(period);
+    }
 }
 
 /// Flushes take longer than round trips, and servers crash again and again. So most crashes lose writes, after clients and peers
 /// have had the time to see them.
-fn crashes_during_flushes(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) -> String {
-    let allows = |kind| is_possible(mode, scenario, kind);
-    if !allows("slow_disk") || !allows("crash") {
-        return String::new();
+fn crashes_during_flushes(stage: &mut Stage) {
+    if !stage.has_repeated("slow_disk") || !stage.has_repeated("crash") {
+        return;
     }
-    let slow_disks = slow_disks(rng, scenario);
+    slow_disks(stage);
     // A protocol that keeps its data in memory excludes the loss of all servers.
-    let target = if rng.often(60) && allows("power_loss") {
-        "all"
-    } else {
-        mode.chief().unwrap_or("any")
+    let target = match stage.rng.often(60) && stage.has_repeated("power_loss") {
+        true => All,
+        false => stage.chief().unwrap_or(Any),
     };
-    let length = scenario.length;
-    format!(
-        "{slow_disks}\n[[fault]]\nat = \"{}\"\nevery = \"{}\"\nfor = \"10ms..100ms\"\ncrash = {}\n",
-        length / 8,
-        rng.range(length / 32, length / 8),
-        quoted(target),
-    )
+    let (length, crash) = (stage.setup.length, FaultEffect::on("crash", target));
+    let every = stage.rng.range(length / 32, length / 8);
+    let lasts = Span::millis(10)..=Span::millis(100);
+    stage.plan.add(length / 8, lasts, crash).every(every);
 }
 
 /// Copies of one kind of message arrive up to seconds later: in another term, epoch or incarnation, or when the response to a
 /// later request is due.
-fn late_copies(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) -> String {
-    if !allows_flaky_link(mode, "late_duplicate") || mode.messages.is_empty() {
-        return String::new();
+fn late_copies(stage: &mut Stage) {
+    if !stage.has_packet_fault("late_duplicate") || stage.mode.messages.is_empty() {
+        return;
     }
-    let (message, share) = (quoted(rng.one(mode.messages)), rng.between(10, 60));
-    lasting(
-        scenario,
-        &format!("flaky_link = {{ message = {message}, late_duplicate = 0.{share} }}"),
-    )
+    let copies = FaultEffect::of("flaky_link")
+        .with("message", stage.rng.one(stage.mode.messages))
+        .with("late_duplicate", percent(stage.rng.between(10, 60)));
+    stage.add_lasting(copies);
 }
 
 /// A server is cut off together with most clients, again and again. So it has requests that no other server gets: entries that never
 /// commit, and versions that others overwrite.
-fn minority_with_clients(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) -> String {
-    let clients = scenario.nodes().split_off(scenario.servers.len());
-    if clients.len() < 2 || !is_possible(mode, scenario, "partition") {
-        return String::new();
+fn minority_with_clients(stage: &mut Stage) {
+    let (clients, length) = (stage.clients(), stage.setup.length);
+    if clients.len() < 2 || !stage.has_repeated("partition") {
+        return;
     }
-    let role = quoted(mode.chief().unwrap_or("any"));
-    let with_it = clients[1..].iter().map(|client| format!(", \"{client}\""));
-    let with_it = with_it.collect::<String>();
-    let length = scenario.length;
-    format!(
-        "\n[[fault]]\nat = \"{}\"\nevery = \"{}\"\nfor = \"{}\"\npartition = [[{role}{with_it}], [\"others\", \"{}\"]]\n",
-        rng.range(length / 16, length / 4),
-        rng.range(length / 10, length / 3),
-        rng.range(length / 40, length / 10),
-        clients[0],
-    )
+    let minority = [&[stage.chief().unwrap_or(Any)], &clients[1..]].concat();
+    let cut = FaultEffect::partition(minority, vec![&Others, &clients[0]]);
+    let at = stage.rng.range(length / 16, length / 4);
+    let every = stage.rng.range(length / 10, length / 3);
+    let lasts = stage.rng.range(length / 40, length / 10);
+    stage.plan.add(at, lasts, cut).every(every);
 }
 
 /// Some clients cannot reach a server for half of the fault phase. Its peers can, so it keeps its role and its state of these clients.
-fn clients_lose_a_server(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) -> String {
-    if !mode.has_clients || !is_possible(mode, scenario, "partition") {
-        return String::new();
+fn clients_lose_a_server(stage: &mut Stage) {
+    if !stage.mode.has_clients || !stage.has_repeated("partition") {
+        return;
     }
-    let clients = every_second_client(scenario);
-    let (server, length) = (rng.one(&scenario.servers), scenario.length);
-    format!(
-        "\n[[fault]]\nat = \"{}\"\nfor = \"{}\"\npartition = [[{clients}], \"{server}\"]\n",
-        rng.range(length / 8, length / 2),
-        length / 2,
-    )
+    let cut = FaultEffect::partition(stage.every_second_client(), stage.server());
+    let length = stage.setup.length;
+    let at = stage.rng.range(length / 8, length / 2);
+    stage.plan.add(at, length / 2, cut);
 }
 
 /// Each leader is cut off at the instant at which the one before it returns. So the next election compares logs that were never
 /// repaired, as in figure 8 of the Raft paper. If the clients stay with the leader, the outdated log is the longer one.
-fn successive_leaders(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) -> String {
-    if !is_possible(mode, scenario, "partition") {
-        return String::new();
+fn successive_leaders(stage: &mut Stage) {
+    if !stage.has_repeated("partition") {
+        return;
     }
-    let role = quoted(mode.chief().unwrap_or("any"));
-    let clients = rng.one(&["", ", \"clients\""]);
-    let clients = if mode.has_clients { clients } else { "" };
-    let length = scenario.length;
-    let period = rng.span(length / 16, length / 4);
-    format!(
-        "\n[[fault]]\nat = \"{}\"\nevery = \"{period}\"\nfor = \"{period}\"\npartition = [[{role}{clients}], \"others\"]\n",
-        length / 8,
-    )
+    let mut side = vec![stage.chief().unwrap_or(Any)];
+    if stage.rng.one(&[false, true]) && stage.mode.has_clients {
+        side.push(Clients);
+    }
+    let (length, cut) = (stage.setup.length, FaultEffect::partition(side, Others));
+    let period = stage.rng.span(length / 16, length / 4);
+    stage.plan.add(length / 8, period, cut).every(period);
 }
 
 /// Some of a server's messages are late, and it restarts or loses its disk meanwhile. So messages of its earlier incarnation
 /// arrive when it may have lost the state that they report.
-fn messages_of_earlier_incarnation(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) -> String {
-    let ends = ["crash", "power_loss", "wipe"];
-    let ends: Vec<&str> = ends
-        .into_iter()
-        .filter(|kind| is_possible(mode, scenario, kind))
-        .collect();
-    if ends.is_empty() || !is_possible(mode, scenario, "slow_link") {
-        return String::new();
+fn messages_of_earlier_incarnation(stage: &mut Stage) {
+    let mut ends = vec!["crash", "power_loss", "wipe"];
+    ends.retain(|kind| stage.has_repeated(kind));
+    if ends.is_empty() || !stage.has_repeated("slow_link") {
+        return;
     }
-    let server = rng.one(&scenario.servers);
-    let late = if rng.often(50) && allows_flaky_link(mode, "reorder") {
-        let share = rng.between(10, 60);
-        format!("flaky_link = {{ from = \"{server}\", reorder = 0.{share} }}")
-    } else if mode.messages.is_empty() {
-        format!("slow_link = {{ from = \"{server}\", factor = 50 }}")
+    let (server, length) = (stage.server(), stage.setup.length);
+    let from_server = |key| FaultEffect::of(key).with("from", &server);
+    let late = if stage.rng.often(50) && stage.has_packet_fault("reorder") {
+        from_server("flaky_link").with("reorder", percent(stage.rng.between(10, 60)))
+    } else if stage.mode.messages.is_empty() {
+        from_server("slow_link").with("factor", 50)
     } else {
-        let message = quoted(rng.one(mode.messages));
-        let factor = rng.one(&[50, 200, 500]);
-        format!("slow_link = {{ from = \"{server}\", message = {message}, factor = {factor} }}")
+        from_server("slow_link")
+            .with("message", stage.rng.one(stage.mode.messages))
+            .with("factor", stage.rng.one(&[50, 200, 500]))
     };
-    let end = rng.one(&ends);
-    let length = scenario.length;
-    format!(
-        "\n[[fault]]\nat = \"{}\"\nfor = \"{}\"\n{late}\n\
-         \n[[fault]]\nat = \"{}\"\nevery = \"{}\"\nfor = \"{}\"\n{end} = \"{server}\"\n",
-        length / 16,
-        length / 2,
-        rng.range(length / 12, length / 6),
-        rng.range(length / 20, length / 5),
-        rng.range(Span::millis(10), Span::millis(200)),
-    )
+    stage.plan.add(length / 16, length / 2, late);
+    let end = FaultEffect::on(stage.rng.one(&ends), server);
+    let at = stage.rng.range(length / 12, length / 6);
+    let every = stage.rng.range(length / 20, length / 5);
+    let lasts = stage.rng.range(Span::millis(10), Span::millis(200));
+    stage.plan.add(at, lasts, end).every(every);
 }
 
 /// All servers lose power at the end of the fault phase. So the final reads see what is on the disks, whenever it went wrong.
-pub(super) fn last_power_loss(mode: &ModeInfo, scenario: &Setup) -> String {
-    if !mode.has_disks || !is_possible(mode, scenario, "power_loss") {
-        return String::new();
+pub(super) fn last_power_loss(stage: &mut Stage) {
+    if stage.mode.has_disks && stage.has_repeated("power_loss") {
+        let lasts = Span::millis(10).min(stage.setup.length / 2);
+        stage.hit("power_loss", &All, stage.setup.length - lasts, lasts);
     }
-    let lasts = Span::millis(10).min(scenario.length / 2);
-    let at = scenario.length - lasts;
-    format!("\n[[fault]]\nat = \"{at}\"\nfor = \"{lasts}\"\npower_loss = \"all\"\n")
 }

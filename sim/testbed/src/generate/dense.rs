@@ -6,15 +6,13 @@
 //!
 //! A scenario has few kinds of them, each of which repeats. With more kinds at once a cluster seldom has a leader, and fewer bugs show.
 
-use netsplit::{Span, SpanRange};
-use netsplit_format::source::quoted;
+use netsplit::{NodeId, Span, SpanRange};
+use toml::Value;
 
-use super::combined::lasting;
-use super::fault_kinds;
+use super::plan::{FaultEffect, percent};
+use super::stage::Stage;
+use crate::faults::target::Target::{self, All, Any, Clients, Majority, Others, ThatNode};
 use crate::faults::world_event::WorldEvent;
-use crate::name::texts;
-use crate::random::rng::Rng;
-use crate::scenario::{ModeInfo, Setup};
 
 /// Length of a fault.
 #[derive(Clone, Copy, PartialEq)]
@@ -27,47 +25,43 @@ enum Lasts {
 
 use Lasts::{Blink, Outage};
 
-/// Ways to write a fault, in which `ONE` stands for its target and `KIND` for a kind of message. Each has two weights: among the faults
-/// that come at random times, and among those that wait for an event.
-#[rustfmt::skip]
-const PATTERNS: &[(Lasts, [usize; 2], &str)] = &[
-    (Blink, [8, 10], "power_loss = ONE"),
-    (Blink, [2, 6], r#"power_loss = "all""#),
-    (Blink, [1, 1], r#"power_loss = "majority""#),
-    (Blink, [1, 2], "crash = ONE"),
-    (Blink, [1, 1], "wipe = ONE"),
-    (Blink, [1, 1], "corrupt_disk = ONE"),
-    (Outage, [2, 3], "power_loss = ONE"),
-    (Outage, [2, 3], "pause = ONE"),
-    (Outage, [4, 3], "stop = ONE"),
-    (Outage, [8, 8], r#"partition = [ONE, "others"]"#),
-    (Outage, [2, 2], r#"partition = [ONE, "any"]"#),
-    (Outage, [3, 3], r#"partition = [[ONE, "any"], "others"]"#),
-    (Outage, [2, 2], r#"partition = [[ONE, "clients"], "others"]"#),
-    (Outage, [3, 3], r#"partition = [[ONE, "c1"], ["others", "c2"]]"#),
-    (Outage, [2, 2], r#"partition = [[ONE, "any", "c1"], ["others", "c2"]]"#),
-    (Outage, [1, 1], r#"partition_one_way = { from = ONE, to = "others" }"#),
-    (Outage, [1, 1], r#"partition_one_way = { from = "others", to = ONE }"#),
-    (Outage, [2, 2], r#"clog = { from = ONE, to = "others" }"#),
-    (Outage, [2, 2], r#"clog = { from = "others", to = ONE }"#),
-    (Outage, [4, 2], r#"clog = { from = ONE, to = "any" }"#),
-    (Outage, [4, 2], r#"clog = { from = "any", to = ONE }"#),
-    (Outage, [2, 2], r#"clog = { from = ONE, to = "clients" }"#),
-    (Outage, [2, 2], r#"clog = { from = "c1", to = ONE }"#),
-    (Outage, [3, 1], "clog = { message = KIND }"),
-    (Outage, [2, 1], "drop = { message = KIND }"),
-    (Outage, [2, 2], "stall_disk = ONE"),
-    (Outage, [2, 2], "failed_fsync = ONE"),
-];
+/// A fault on one target, with its length and two weights: among the faults that come at random times, and among those that wait for
+/// an event.
+type Pattern = (Lasts, [usize; 2], fn(Target) -> FaultEffect);
 
-/// Faults that last while the others come and go: the key that a system must survive, the percentage of scenarios, and the fault. They
-/// widen the windows between a write and its flush, and between a message and its copy.
+const C1: Target = Target::Node(NodeId::client(1));
+const C2: Target = Target::Node(NodeId::client(2));
+
+/// The `message` of a pattern is drawn with each fault.
 #[rustfmt::skip]
-const BACKGROUND: [(&str, usize, &str); 4] = [
-    ("slow_disk", 15, r#"slow_disk = { on = "all", factor = 20 }"#),
-    ("slow_disk", 15, r#"slow_disk = { on = "any", factor = 50 }"#),
-    ("late_duplicate", 30, "flaky_link = { late_duplicate = 0.2 }"),
-    ("reorder", 15, "flaky_link = { reorder = 0.2 }"),
+const PATTERNS: &[Pattern] = &[
+    (Blink, [8, 10], |one| FaultEffect::on("power_loss", one)),
+    (Blink, [2, 6], |_| FaultEffect::on("power_loss", All)),
+    (Blink, [1, 1], |_| FaultEffect::on("power_loss", Majority)),
+    (Blink, [1, 2], |one| FaultEffect::on("crash", one)),
+    (Blink, [1, 1], |one| FaultEffect::on("wipe", one)),
+    (Blink, [1, 1], |one| FaultEffect::on("corrupt_disk", one)),
+    (Outage, [2, 3], |one| FaultEffect::on("power_loss", one)),
+    (Outage, [2, 3], |one| FaultEffect::on("pause", one)),
+    (Outage, [4, 3], |one| FaultEffect::on("stop", one)),
+    (Outage, [8, 8], |one| FaultEffect::partition(one, Others)),
+    (Outage, [2, 2], |one| FaultEffect::partition(one, Any)),
+    (Outage, [3, 3], |one| FaultEffect::partition(vec![one, Any], Others)),
+    (Outage, [2, 2], |one| FaultEffect::partition(vec![one, Clients], Others)),
+    (Outage, [3, 3], |one| FaultEffect::partition(vec![one, C1], vec![Others, C2])),
+    (Outage, [2, 2], |one| FaultEffect::partition(vec![one, Any, C1], vec![Others, C2])),
+    (Outage, [1, 1], |one| FaultEffect::link("partition_one_way", one, Others)),
+    (Outage, [1, 1], |one| FaultEffect::link("partition_one_way", Others, one)),
+    (Outage, [2, 2], |one| FaultEffect::link("clog", one, Others)),
+    (Outage, [2, 2], |one| FaultEffect::link("clog", Others, one)),
+    (Outage, [4, 2], |one| FaultEffect::link("clog", one, Any)),
+    (Outage, [4, 2], |one| FaultEffect::link("clog", Any, one)),
+    (Outage, [2, 2], |one| FaultEffect::link("clog", one, Clients)),
+    (Outage, [2, 2], |one| FaultEffect::link("clog", C1, one)),
+    (Outage, [3, 1], |_| FaultEffect::of("clog").with("message", "")),
+    (Outage, [2, 1], |_| FaultEffect::of("drop").with("message", "")),
+    (Outage, [2, 2], |one| FaultEffect::on("stall_disk", one)),
+    (Outage, [2, 2], |one| FaultEffect::on("failed_fsync", one)),
 ];
 
 /// Percentage of scenarios in which a majority loses its caches.
@@ -77,165 +71,159 @@ const OWN_EVENTS: usize = 40;
 /// Percentage of strikes that hit the server of their event.
 const AT_EVENT: usize = 80;
 
-/// Generator of dense faults for one scenario.
-pub(super) struct DenseFaults<'a> {
-    mode: &'a ModeInfo,
-    setup: &'a Setup,
-    /// Keys of the faults that the scenario can have.
-    possible: Vec<&'static str>,
-    /// Time that the system needs to replace a leader, roughly. A fault comes again after one to three of these.
-    beat: Span,
-    /// Roles that faults target, if the servers report any.
-    roles: Vec<&'a str>,
-    /// Events that the servers report.
-    events: &'a [&'a str],
+/// Adds a few faults that repeat, some of them behind an event.
+pub(super) fn add(stage: &mut Stage) {
+    let mut patterns = PATTERNS.to_vec();
+    patterns.retain(|(.., effect)| can_have(stage, &effect(ThatNode)));
+    let most = if stage.mode.runs_programs { 2 } else { 3 };
+    for _ in 0..stage.rng.between(1, most) {
+        repeated(stage, &patterns, None);
+    }
+    for _ in 0..stage.rng.between(0, 2) {
+        let event = event(stage);
+        repeated(stage, &patterns, Some(event));
+    }
+    if stage.rng.often(LOST_CACHES) {
+        lost_caches(stage);
+    }
+    background(stage);
 }
 
-impl<'a> DenseFaults<'a> {
-    /// Faults of which some wait for these events.
-    pub(super) fn new(mode: &'a ModeInfo, setup: &'a Setup, events: &'a [&'a str]) -> Self {
-        let target = mode.chief();
-        DenseFaults {
-            mode,
-            setup,
-            possible: fault_kinds::possible_keys(mode, setup),
-            beat: mode.beat(setup.length),
-            roles: target.map_or(texts(&mode.roles), |role| vec![role]),
-            events,
+/// Whether the system survives a fault, and has the nodes and messages that it names. `ThatNode` stands for any target.
+fn can_have(stage: &Stage, effect: &FaultEffect) -> bool {
+    let servers = stage.setup.servers.len();
+    let names = |target: &Target| contains(&effect.value, &target.into());
+    stage.has_repeated(effect.key)
+        && [ThatNode, Any, Others].into_iter().filter(names).count() <= servers
+        && (stage.setup.workload.clients > 1 || ![Clients, C1].iter().any(names))
+        && (!stage.mode.messages.is_empty() || effect.value.get("message").is_none())
+}
+
+fn contains(value: &Value, name: &Value) -> bool {
+    match value {
+        Value::Array(list) => list.iter().any(|value| contains(value, name)),
+        Value::Table(table) => table.values().any(|value| contains(value, name)),
+        _ => value == name,
+    }
+}
+
+/// Faults that last while the others come and go. They widen the windows between a write and its flush, and between a message and its copy.
+fn background(stage: &mut Stage) {
+    let flaky = |key| FaultEffect::of("flaky_link").with(key, percent(20));
+    // A row has the key that a system must survive, the percentage of scenarios, and the fault.
+    for (key, share, effect) in [
+        ("slow_disk", 15, FaultEffect::slowdown("slow_disk", All, 20)),
+        ("slow_disk", 15, FaultEffect::slowdown("slow_disk", Any, 50)),
+        ("late_duplicate", 30, flaky("late_duplicate")),
+        ("reorder", 15, flaky("reorder")),
+    ] {
+        if stage.rng.often(share) && !stage.mode.excludes(key) && can_have(stage, &effect) {
+            stage.add_lasting(effect);
         }
     }
+}
 
-    pub(super) fn draw(&self, rng: &mut Rng) -> String {
-        let mut text = String::new();
-        for _ in 0..rng.between(1, if self.mode.runs_programs { 2 } else { 3 }) {
-            text.extend(self.fault(rng, None));
-        }
-        for _ in 0..rng.between(0, 2) {
-            let event = self.event(rng);
-            text.extend(self.fault(rng, Some(event)));
-        }
-        if rng.often(LOST_CACHES) {
-            text.extend(self.lost_caches(rng));
-        }
-        for (key, share, fault) in BACKGROUND {
-            if rng.often(share) && !self.mode.excludes(key) && self.can_have(fault) {
-                text += &lasting(self.setup, fault);
-            }
-        }
-        text
+/// A crash right behind responses, again and again. The disks of a majority are slow or stalled, and then these servers lose
+/// power. The others are away for a while after that, so whatever was promised without the flush of one of them is lost.
+fn lost_caches(stage: &mut Stage) {
+    let count = stage.setup.servers.len();
+    let majority = stage.rng.some(stage.servers(), count / 2 + 1);
+    let delay = match stage.rng.one(&[None, Some(20), Some(100)]) {
+        None => FaultEffect::on("stall_disk", majority.clone()),
+        Some(factor) => FaultEffect::slowdown("slow_disk", majority.clone(), factor),
+    };
+    let period = stage.rng.span(stage.beat * 2, stage.beat * 4);
+    let (slow_for, cut_for, crash_at) = (period / 4, period / 2, period);
+    let has_faults = stage.has_repeated(delay.key) && stage.has_repeated("power_loss");
+    if !stage.mode.has_disks || !has_faults || crash_at + cut_for >= stage.setup.length {
+        return;
     }
-
-    /// A crash right behind responses, again and again. The disks of a majority are slow or stalled, and then these servers lose
-    /// power. The others are away for a while after that, so whatever was promised without the flush of one of them is lost.
-    fn lost_caches(&self, rng: &mut Rng) -> Option<String> {
-        let count = self.setup.servers.len();
-        let majority = rng.some(self.setup.servers.to_vec(), count / 2 + 1);
-        let majority = Vec::from_iter(majority.iter().map(|it| format!("\"{it}\""))).join(", ");
-        let delay = match rng.one(&[None, Some(20), Some(100)]) {
-            None => format!("stall_disk = [{majority}]"),
-            Some(factor) => format!("slow_disk = {{ on = [{majority}], factor = {factor} }}"),
-        };
-        let power_loss = format!("power_loss = [{majority}]");
-        let cut = format!("partition = [[{majority}], \"others\"]");
-        let period = rng.span(self.beat * 2, self.beat * 4);
-        let (slow_for, cut_for, crash_at) = (period / 4, period / 2, period);
-        let is_possible =
-            self.mode.has_disks && self.can_have(&delay) && self.can_have(&power_loss);
-        if !is_possible || crash_at + cut_for >= self.setup.length {
-            return None;
-        }
-        let fault = |at: Span, lasts: Span, fault: &str| {
-            format!(
-                "\n[[fault]]\nat = \"{at}\"\nevery = \"{period}\"\nfor = \"{lasts}\"\n{fault}\n"
-            )
-        };
-        let blink = Span::millis(5).min(cut_for);
-        let mut text = fault(crash_at - slow_for, slow_for + blink, &delay);
-        text += &fault(crash_at, blink, &power_loss);
-        if count > 2 && self.can_have(&cut) {
-            text += &fault(crash_at, cut_for, &cut);
-        }
-        Some(text)
+    let is_cut_off = count > 2 && stage.has_repeated("partition");
+    let mut add = |at: Span, lasts: Span, effect| {
+        stage.plan.add(at, lasts, effect).every(period);
+    };
+    let blink = Span::millis(5).min(cut_for);
+    add(crash_at - slow_for, slow_for + blink, delay);
+    add(
+        crash_at,
+        blink,
+        FaultEffect::on("power_loss", majority.clone()),
+    );
+    if is_cut_off {
+        add(crash_at, cut_for, FaultEffect::partition(majority, Others));
     }
+}
 
-    /// Whether the system survives a fault, and has the nodes and messages that it names.
-    fn can_have(&self, fault: &str) -> bool {
-        let key = fault.split(' ').next().unwrap_or_default();
-        let groups = ["ONE", "\"any\"", "\"others\""];
-        self.possible.contains(&key)
-            && groups.iter().filter(|it| fault.contains(**it)).count() <= self.setup.servers.len()
-            && (self.setup.servers.len() > 1 || !fault.contains("others"))
-            && (self.setup.workload.clients > 1 || !fault.contains("\"c"))
-            && (!self.mode.messages.is_empty() || !fault.contains("KIND"))
+/// Roles that faults target, if the servers report any.
+fn roles(stage: &Stage) -> Vec<Target> {
+    let all = stage.mode.roles.iter().cloned().map(Target::Role);
+    stage
+        .chief()
+        .map_or_else(|| all.collect(), |chief| vec![chief])
+}
+
+fn event<'a>(stage: &mut Stage<'a>) -> &'a str {
+    if !stage.events.is_empty() && stage.rng.often(OWN_EVENTS) {
+        return stage.rng.one(&stage.events);
     }
+    let (mode, setup) = (stage.mode, stage.setup);
+    let has_files = mode.has_disks && setup.contract.has_kernel;
+    // The world sees only segments of TCP of a real server.
+    let of_messages = 2 * usize::from(!mode.hosts_programs);
+    let weights = [
+        (WorldEvent::Write, usize::from(mode.has_disks)),
+        (WorldEvent::Flush, usize::from(mode.has_disks)),
+        (
+            WorldEvent::Rewrite,
+            usize::from(mode.has_disks && !has_files),
+        ),
+        (
+            WorldEvent::Response,
+            2 * usize::from(setup.workload.clients > 0),
+        ),
+        (WorldEvent::RareMessage, of_messages),
+        (WorldEvent::RareArrival, of_messages),
+        (
+            WorldEvent::RoleChange,
+            2 * usize::from(!roles(stage).is_empty()),
+        ),
+        (WorldEvent::Rename, 2 * usize::from(has_files)),
+        (WorldEvent::RareSync, 2 * usize::from(has_files)),
+    ];
+    let event = stage.rng.weighted(&weights);
+    event.unwrap_or(WorldEvent::RareMessage).name()
+}
 
-    fn event(&self, rng: &mut Rng) -> &'a str {
-        if !self.events.is_empty() && rng.often(OWN_EVENTS) {
-            return rng.one(self.events);
-        }
-        let has_files = self.mode.has_disks && self.setup.contract.has_kernel;
-        // The world sees only segments of TCP of a real server.
-        let of_messages = 2 * usize::from(!self.mode.hosts_programs);
-        let weights = [
-            (WorldEvent::Write, usize::from(self.mode.has_disks)),
-            (WorldEvent::Flush, usize::from(self.mode.has_disks)),
-            (
-                WorldEvent::Rewrite,
-                usize::from(self.mode.has_disks && !has_files),
-            ),
-            (
-                WorldEvent::Response,
-                2 * usize::from(self.setup.workload.clients > 0),
-            ),
-            (WorldEvent::RareMessage, of_messages),
-            (WorldEvent::RareArrival, of_messages),
-            (
-                WorldEvent::RoleChange,
-                2 * usize::from(!self.roles.is_empty()),
-            ),
-            (WorldEvent::Rename, 2 * usize::from(has_files)),
-            (WorldEvent::RareSync, 2 * usize::from(has_files)),
-        ];
-        let event = rng.weighted(&weights);
-        event.unwrap_or(WorldEvent::RareMessage).name()
+/// Adds one fault that repeats, behind an event or at random times.
+fn repeated(stage: &mut Stage, patterns: &[Pattern], after: Option<&str>) {
+    let weigh = |pattern: &Pattern| (*pattern, pattern.1[usize::from(after.is_some())]);
+    let weights = Vec::from_iter(patterns.iter().map(weigh));
+    let (roles, beat, rng) = (roles(stage), stage.beat, &mut stage.rng);
+    let Some((lasts, _, effect_on)) = rng.weighted(&weights) else {
+        return;
+    };
+    // A follower that restarts forgets as much as a leader, but only the outage of a leader starts an election.
+    let at_role = if lasts == Blink { 30 } else { 70 };
+    let mut effect = effect_on(match after {
+        Some(_) if rng.often(AT_EVENT) => ThatNode,
+        _ if !roles.is_empty() && rng.often(at_role) => rng.one(&roles),
+        _ => Any,
+    });
+    if let Some(message) = effect.value.get_mut("message") {
+        *message = rng.one(stage.mode.messages).into();
     }
-
-    /// One fault that repeats, behind an event or at random times.
-    fn fault(&self, rng: &mut Rng, after: Option<&str>) -> Option<String> {
-        let possible = PATTERNS.iter().filter(|it| self.can_have(it.2));
-        let weights = possible.map(|it| (it, it.1[usize::from(after.is_some())]));
-        let (lasts, _, pattern) = *rng.weighted(&Vec::from_iter(weights))?;
-        // A follower that restarts forgets as much as a leader, but only the outage of a leader starts an election.
-        let at_role = if lasts == Blink { 30 } else { 70 };
-        let target = match after {
-            Some(_) if rng.often(AT_EVENT) => "that_node",
-            _ if !self.roles.is_empty() && rng.often(at_role) => rng.one(&self.roles),
-            _ => "any",
-        };
-        let mut fault = pattern.replace("ONE", &quoted(target));
-        if pattern.contains("KIND") {
-            fault = pattern.replace("KIND", &quoted(rng.one(self.mode.messages)));
-        }
-        // A real system needs more time to get going again, and without that there is nothing to lose.
-        let calmer = if self.mode.runs_programs { 3 } else { 1 };
-        let busy = rng.span(self.beat * 3 / 4, self.beat * 7 / 2);
-        let period = busy * calmer;
-        let every = SpanRange::new(period / 2, period + period / 2);
-        let half = self.setup.length / 2;
-        let at = SpanRange::new(Span::ZERO, period.min(half));
-        let mut text = format!("\n[[fault]]\nat = \"{at}\"\nevery = \"{every}\"\n");
-        if let Some(after) = after {
-            text += &format!("after = {}\n", quoted(after));
-            if rng.often(50) {
-                let delay = rng.span(Span::millis(1), self.beat / 8);
-                text += &format!("delay = \"0s..{delay}\"\n");
-            }
-        }
-        let (least, most) = match lasts {
-            Blink => (Span::millis(1), Span::millis(30)),
-            Outage => (busy / 4, busy),
-        };
-        let lasts = SpanRange::new(least.min(half), most.min(half));
-        Some(format!("{text}for = \"{lasts}\"\n{fault}\n"))
+    // A real system needs more time to get going again, and without that there is nothing to lose.
+    let calmer = if stage.mode.runs_programs { 3 } else { 1 };
+    let busy = rng.span(beat * 3 / 4, beat * 7 / 2);
+    let (period, half) = (busy * calmer, stage.setup.length / 2);
+    let (least, most) = match lasts {
+        Blink => (Span::millis(1), Span::millis(30)),
+        Outage => (busy / 4, busy),
+    };
+    let at = SpanRange::new(Span::ZERO, period.min(half));
+    let fault = stage.plan.add(at, least.min(half)..=most.min(half), effect);
+    fault.every(period / 2..=period + period / 2).after(after);
+    if after.is_some() && rng.often(50) {
+        fault.within(rng.span(Span::millis(1), beat / 8));
     }
 }

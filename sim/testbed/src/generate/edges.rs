@@ -2,8 +2,10 @@
 //!
 //! Nothing declares which option is a limit. Each whole number may be one: of bytes if its name says so, or else of items.
 
+use netsplit_format::document::Document;
 use serde_json::Value;
 
+use super::plan::percent;
 use crate::random::rng::Rng;
 use crate::scenario::ModeInfo;
 
@@ -21,10 +23,24 @@ const HEADER_BYTES: u32 = 96;
 
 /// Inputs of one scenario.
 pub(super) struct Edges {
-    /// Further lines of `[workload]`.
-    pub(super) lines: String,
+    /// Further sizes of values, in bytes.
+    sizes: Vec<u32>,
+    /// Percentage of the writes that repeat a value.
+    equal_values: Option<u32>,
     /// Number of keys, in place of a random one.
     pub(super) keys: Option<u32>,
+}
+
+impl Edges {
+    /// Sets the values of the workload.
+    pub(super) fn set(&self, settings: &mut Document) {
+        let sizes = Vec::from_iter(self.sizes.iter().map(|size| format!("{size}B")));
+        settings.set(&["workload", "other_values"], Some(sizes.into()));
+        settings.set(
+            &["workload", "equal_values"],
+            self.equal_values.map(percent),
+        );
+    }
 }
 
 pub(super) fn is_chosen(seed: u64) -> bool {
@@ -47,12 +63,8 @@ pub(super) fn choose(mode: &ModeInfo, rng: &mut Rng, options: &str) -> Edges {
         sizes.extend([limit - 1, limit, limit + 1]);
         sizes.extend([(); 3].map(|()| limit.saturating_sub(rng.between(2, HEADER_BYTES))));
     }
-    let sizes = sizes.iter().map(|it| mode.smallest_value.max(*it));
-    let sizes = Vec::from_iter(sizes.map(|it| format!("\"{it}B\"")));
-    let mut lines = format!("other_values = [{}]\n", sizes.join(", "));
-    if mode.accepts_equal_values {
-        lines += &format!("equal_values = 0.{}\n", rng.between(1, 5));
-    }
+    let sizes = Vec::from_iter(sizes.iter().map(|size| mode.smallest_value.max(*size)));
+    let equal_values = mode.accepts_equal_values.then(|| 10 * rng.between(1, 5));
     let keys = rng.some(limits(false, MOST_KEYS), 1).pop();
     let keys = keys.map(|limit| rng.between(limit - 1, limit + 1));
     // The keys of a mode can be part of what it needs to keep its guarantees.
@@ -60,7 +72,11 @@ pub(super) fn choose(mode: &ModeInfo, rng: &mut Rng, options: &str) -> Edges {
         let usual = mode.generator.keys.iter();
         usual.clone().any(|it| it <= keys) && usual.clone().any(|it| it >= keys)
     });
-    Edges { lines, keys }
+    Edges {
+        sizes,
+        equal_values,
+        keys,
+    }
 }
 
 fn collect_numbers(name: &str, options: &Value, numbers: &mut Vec<(String, u64)>) {
@@ -83,8 +99,8 @@ mod tests {
         let mut mode = ModeInfo::of_test(&[]);
         mode.options_with = |_| serde_json::json!({ "log": { "batch_bytes": 512 }, "cache": 8, "huge_size": 1 << 30 });
         let edges = Vec::from_iter((0..20).map(|seed| choose(&mode, &mut Rng::new(seed, 0), "")));
-        let start = r#"other_values = ["0B", "511B", "512B", "513B", "#;
-        assert!(edges.iter().all(|it| it.lines.starts_with(start)));
+        let start = [0, 511, 512, 513];
+        assert!(edges.iter().all(|edges| edges.sizes.starts_with(&start)));
         let keys = std::collections::BTreeSet::from_iter(edges.iter().flat_map(|it| it.keys));
         assert_eq!(Vec::from_iter(keys), [7, 8, 9]);
     }
@@ -94,7 +110,6 @@ mod tests {
         let mut mode = ModeInfo::of_test(&[]);
         mode.options_with = |_| Value::Null;
         mode.smallest_value = 16;
-        let lines = choose(&mode, &mut Rng::new(0, 0), "").lines;
-        assert!(lines.starts_with("other_values = [\"16B\"]\n"), "{lines}");
+        assert_eq!(choose(&mode, &mut Rng::new(0, 0), "").sizes, [16]);
     }
 }

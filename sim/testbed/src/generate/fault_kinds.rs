@@ -40,18 +40,6 @@ pub(super) fn possible(mode: &ModeInfo, scenario: &Setup) -> Vec<&'static FaultK
     kinds().filter(is_possible).collect()
 }
 
-/// Keys of the faults that a scenario can have again and again, and that can affect the mode.
-pub(super) fn possible_keys(mode: &ModeInfo, scenario: &Setup) -> Vec<&'static str> {
-    let (system, kinds) = (system(mode, scenario), possible(mode, scenario));
-    let kinds = kinds.into_iter().filter(|kind| (kind.may_repeat)(&system));
-    let kinds = kinds.filter(|kind| can_affect(mode, kind));
-    kinds.map(|kind| kind.key).collect()
-}
-
-pub(super) fn is_possible(mode: &ModeInfo, scenario: &Setup, key: &str) -> bool {
-    possible_keys(mode, scenario).contains(&key)
-}
-
 pub(super) fn can_affect(mode: &ModeInfo, kind: &FaultKind) -> bool {
     !mode.unaffected_by.contains(&kind.key) && (mode.has_disks || kind.needs != Facility::Disk)
 }

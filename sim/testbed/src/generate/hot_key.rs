@@ -7,8 +7,10 @@
 use netsplit::OpKind;
 
 use super::bandwidth::Limited;
-use super::combined::{allows_flaky_link, every_second_client, lasting};
-use crate::scenario::{ModeInfo, Setup};
+use super::plan::{FaultEffect, percent};
+use super::stage::Stage;
+use crate::faults::target::Target;
+use crate::scenario::ModeInfo;
 
 /// Every so many seeds one has a hot key. It is a prime, so that these meet all other shapes of scenarios.
 const PERIOD: u64 = 17;
@@ -27,18 +29,14 @@ pub(super) fn weight(kind: OpKind) -> Option<u32> {
     }
 }
 
-/// A `[[fault]]` that loses half of the messages of every second client, or delays them if the mode needs every message.
+/// Adds a fault that loses half of the messages of every second client, or delays them if the mode needs every message.
 /// The other clients have no fault, so checkers still hold them to every guarantee.
-pub(super) fn lossy_clients(mode: &ModeInfo, setup: &Setup) -> String {
+pub(super) fn lossy_clients(stage: &mut Stage) {
     let mut keys = ["loss", "reorder"].into_iter();
-    let Some(key) = keys.find(|key| allows_flaky_link(mode, key)) else {
-        return String::new();
-    };
-    let clients = every_second_client(setup);
-    lasting(
-        setup,
-        &format!("flaky_link = {{ from = [{clients}], to = \"all\", {key} = 0.5 }}"),
-    )
+    if let Some(key) = keys.find(|key| stage.has_packet_fault(key)) {
+        let links = FaultEffect::link("flaky_link", stage.every_second_client(), Target::All);
+        stage.add_lasting(links.with(key, percent(50)));
+    }
 }
 
 #[cfg(test)]

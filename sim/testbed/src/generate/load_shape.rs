@@ -1,7 +1,9 @@
 //! Shapes of the workload. A bug acts in most runs with the right faults, and the shape decides whether a client sees it.
 
 use netsplit::Span;
+use netsplit_format::document::Document;
 
+use super::plan::PlannedLoad;
 use crate::random::rng::Rng;
 
 /// So many keys that a lost write is seldom overwritten before a read misses it.
@@ -24,6 +26,17 @@ pub(super) struct Load {
     pub(super) keys: u32,
     /// The factor for the rate.
     pub(super) faster: u32,
+}
+
+impl Load {
+    /// Sets these numbers in `[workload]`, with a rate that includes the factor.
+    pub(super) fn set(self, settings: &mut Document, rate: String) {
+        let readers = (self.readers > 0).then(|| self.readers.into());
+        settings.set(&["workload", "clients"], Some(self.clients.into()));
+        settings.set(&["workload", "readers"], readers);
+        settings.set(&["workload", "rate"], Some(rate.into()));
+        settings.set(&["workload", "keys"], Some(self.keys.into()));
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Default)]
@@ -114,19 +127,17 @@ impl LoadShape {
         }
     }
 
-    /// Its `[[load]]`s in a fault phase of this length. A quiet time has four operations in a beat.
-    pub(super) fn phases(self, beat: Span, length: Span) -> String {
+    /// Its phases of load in a fault phase of this length. A quiet time has four operations in a beat.
+    pub(super) fn phases(self, beat: Span, length: Span) -> Vec<PlannedLoad> {
         let (cycle, rate) = (
             beat * BEATS_OF_A_CYCLE,
             (Span::secs(4 * 60).as_nanos() / beat.as_nanos()).max(1),
         );
         let count = length.as_nanos() / cycle.as_nanos() * u64::from(self == LoadShape::Quiet);
-        let phase = |turn| {
-            format!(
-                "\n[[load]]\nat = \"{}\"\nfor = \"{}\"\nrate = \"{rate}/min\"\n",
-                cycle * turn + beat,
-                cycle - beat
-            )
+        let phase = |turn| PlannedLoad {
+            at: cycle * turn + beat,
+            lasts: cycle - beat,
+            rate: format!("{rate}/min"),
         };
         (0..count).map(phase).collect()
     }

@@ -14,9 +14,10 @@
 //! mode gets them only in one scenario of four, and only if it has clients, whose guarantees they test.
 //!
 //! Programs bring their system in a `swept_file`, and name the faults that they survive (`survives`). They get their faults from the same
-//! function as every mode, `faults::of_scenario`.
+//! function as every mode, `faults::add`.
 //!
-//! The result is the text of a scenario file, since errors and reports name its lines. It can be printed, kept, shrunk and run again with the same digest.
+//! Each family of faults is a function of a `stage`, and adds to a `plan`. The finished plan is printed as a scenario file, since errors and
+//! reports name its lines. That file can be kept, shrunk and run again with the same digest.
 
 mod bandwidth;
 mod black_box;
@@ -33,11 +34,12 @@ mod option_lines;
 mod outline;
 mod overrides;
 mod pace;
-mod parts;
 mod paused_holders;
+mod plan;
 mod quiet_end;
 mod refused;
 mod scale;
+mod stage;
 mod survives;
 mod swept_file;
 mod swept_load;
@@ -54,7 +56,7 @@ pub(crate) use self::load_shape::MANY_KEYS;
 use self::outline::{Outline, Shape};
 pub use self::overrides::{Overrides, parse_options};
 pub use self::pace::Pace;
-pub use self::parts::parts_of;
+use self::plan::{Edit, Plan};
 pub(crate) use self::refused::refused_choices;
 use self::scale::Scale;
 pub use self::survives::{check_survives, survivable};
@@ -71,9 +73,6 @@ const ATTEMPTS: u32 = 50;
 const FAULT_FREE: u64 = 16;
 /// The first of them.
 pub const FAULT_FREE_SEED: u64 = FAULT_FREE - 1;
-
-/// Change of a generated scenario.
-type Edit = Box<dyn Fn(&mut Document)>;
 
 /// The generator of the scenario of one seed, for any kind of system.
 pub struct ScenarioGenerator {
@@ -146,20 +145,7 @@ impl ScenarioGenerator {
     /// If the mode refuses every scenario, since an option or a line of its [`netsplit::GeneratorConfig`] is wrong, or if another of
     /// its constants is.
     pub fn draw(&self) -> Result<Source, ScenarioError> {
-        let (mut document, story) = match &self.file {
-            Some(file) => file.scenario(self.mode.clone(), &self.pace, self.seed)?,
-            None => {
-                let source = self.first_accepted(&|it| self.mode.read(&it).map(|_| it))?;
-                if self.edits.is_empty() {
-                    return Ok(source);
-                }
-                let story = source.text.lines().map_while(|it| it.strip_prefix("# "));
-                (Document::read(&source)?, Vec::from_iter(story).join("\n"))
-            }
-        };
-        self.edits.iter().for_each(|edit| edit(&mut document));
-        let path = path_of(&self.mode, self.seed);
-        Ok(Source::new(path, document.write(&story)))
+        self.plan()?.print_edited(&self.edits)
     }
 
     /// The scenario that the controls of a sweep break: the swept file, or else that of [`FAULT_FREE_SEED`], which this generator must have.
@@ -175,7 +161,7 @@ impl ScenarioGenerator {
             }
             // All of a few keys may be absent at the moment at which the disks are erased.
             None => {
-                let document = Document::read(&self.draw()?)?;
+                let document = self.plan()?.document(&self.edits)?;
                 let keys = document
                     .at(&["workload", "keys"])
                     .and_then(toml::Value::as_integer);
@@ -188,17 +174,26 @@ impl ScenarioGenerator {
         ))
     }
 
-    /// The scenario, as `read` returns it. If nothing edits it, that reading also decides whether the mode accepts it.
+    /// The scenario as `read` returns it, and the parts that a sweep counts, such as `shape readers` and `motif blackout`. If nothing
+    /// edits the scenario, that reading also decides whether the mode accepts it.
     ///
     /// # Errors
     /// As for [`ScenarioGenerator::draw`].
     pub fn read<T>(
         &self,
-        read: &dyn Fn(Source) -> Result<T, ScenarioError>,
-    ) -> Result<T, ScenarioError> {
-        match self.file.is_none() && self.edits.is_empty() {
-            true => self.first_accepted(read),
-            false => read(self.draw()?),
+        read: &dyn Fn(&Source) -> Result<T, ScenarioError>,
+    ) -> Result<(T, Vec<String>), ScenarioError> {
+        if self.file.is_none() && self.edits.is_empty() {
+            return self.first_accepted(|plan| Ok((read(&plan.print())?, plan.parts())));
+        }
+        let plan = self.plan()?;
+        Ok((read(&plan.print_edited(&self.edits)?)?, plan.parts()))
+    }
+
+    fn plan(&self) -> Result<Plan, ScenarioError> {
+        match &self.file {
+            Some(file) => Ok(file.plan(self.mode.clone(), &self.pace, self.seed)),
+            None => self.first_accepted(|plan| self.mode.read(&plan.print()).map(|_| plan)),
         }
     }
 
@@ -209,10 +204,10 @@ impl ScenarioGenerator {
         }
     }
 
-    /// Draws scenarios until `read` accepts one.
+    /// Draws plans until `read` accepts one.
     fn first_accepted<T>(
         &self,
-        read: &dyn Fn(Source) -> Result<T, ScenarioError>,
+        read: impl Fn(Plan) -> Result<T, ScenarioError>,
     ) -> Result<T, ScenarioError> {
         check_constants(&self.mode)?;
         let attempt = |attempt| read(candidate(self, attempt)?);
@@ -240,8 +235,8 @@ fn check_constants(mode: &ModeInfo) -> Result<(), ScenarioError> {
     fault_kinds::check_names(mode)
 }
 
-/// Scenario of one attempt. The mode may still refuse its faults.
-fn candidate(generator: &ScenarioGenerator, attempt: u32) -> Result<Source, ScenarioError> {
+/// Plan of one attempt. The mode may still refuse its faults.
+fn candidate(generator: &ScenarioGenerator, attempt: u32) -> Result<Plan, ScenarioError> {
     let (mode, seed) = (&generator.mode, generator.seed);
     let outline_of = |shape| Outline::new(generator, attempt, shape);
     let mut shape = Shape {
@@ -253,7 +248,7 @@ fn candidate(generator: &ScenarioGenerator, attempt: u32) -> Result<Source, Scen
     shape.choose_motifs(generator);
     let mut outline = outline_of(shape);
     // The fault model and the targets depend on the configuration.
-    let mut setup = mode.read(&outline.without_faults)?;
+    let mut setup = mode.read(&outline.plan.print())?;
     let suspends_membership = setup.network.packet_faults != PacketFaults::default()
         && (setup.membership.as_ref()).is_some_and(|it| !it.tolerates_network);
     if setup.workload.clients == 0 {
@@ -262,7 +257,7 @@ fn candidate(generator: &ScenarioGenerator, attempt: u32) -> Result<Source, Scen
     if suspends_membership && (setup.workload.clients == 0 || !seed.is_multiple_of(4)) {
         shape.omits_packet_faults = true;
         outline = outline_of(shape);
-        setup = mode.read(&outline.without_faults)?;
+        setup = mode.read(&outline.plan.print())?;
     }
     // Requests of operators that do not fit the options test nothing, and still loosen `available` and `prompt`. Values that the
     // mode warns of break its guarantees.
@@ -272,7 +267,7 @@ fn candidate(generator: &ScenarioGenerator, attempt: u32) -> Result<Source, Scen
             continue;
         }
         let other = outline_of(plain);
-        if let Ok(read) = mode.read(&other.without_faults)
+        if let Ok(read) = mode.read(&other.plan.print())
             && read.warnings.len() < setup.warnings.len()
         {
             (shape, outline, setup) = (plain, other, read);
@@ -285,30 +280,25 @@ fn candidate(generator: &ScenarioGenerator, attempt: u32) -> Result<Source, Scen
     let quiet_end = quiet_end::choose(mode, seed, &setup, !generator.options.is_empty())
         .filter(|_| keeps_bounds);
     if quiet_end.is_some() {
-        outline = outline_of(Shape { quiet_end, ..shape });
+        shape.quiet_end = quiet_end;
+        outline = outline_of(shape);
     }
     setup.clock = clocks::fit(outline.clock, seed, &setup, quiet_end.unwrap_or(Span::ZERO));
-    let mut source = outline.without_faults.clone();
-    source.text += &clocks::table(setup.clock);
+    clocks::set(&mut outline.plan.settings, setup.clock);
     if is_fault_free(seed) {
-        return Ok(source);
+        return Ok(outline.plan);
     }
-    let dense = Rng::of_dense(seed, attempt);
-    let (faults, motifs) = outline.faults(mode, &setup, Shape { quiet_end, ..shape }, dense);
-    source.text += &faults;
-    if !motifs.is_empty() {
-        let story =
-            (parts::line(shape.load, &motifs) + &generator.pace.story()).replace('\n', "\n# ");
-        source
-            .text
-            .insert_str(source.text.find('\n').unwrap_or_default(), &story);
+    let (mut plan, mode) = (outline.plan, outline.narrowed.as_ref().unwrap_or(mode));
+    let sources = [outline.rng, Rng::of_dense(seed, attempt)];
+    faults::add(&mut plan, mode, &setup, shape, outline.themed, sources);
+    if !plan.motifs.is_empty() {
+        (plan.shape, plan.pace) = (Some(shape.load), generator.pace.story());
     }
-    // A random fault may find no target. The run then tests less, in a sweep and alone, and has passed all the same.
-    source.text += "\n[expect]\nall_faults = false\n";
     if mode.has_disks {
-        source.text += "rewrites = true\n";
+        plan.settings
+            .set(&["expect", "rewrites"], Some(true.into()));
     }
-    Ok(source)
+    Ok(plan)
 }
 
 #[cfg(test)]
@@ -318,6 +308,6 @@ mod tests {
     /// The first attempt for a seed.
     pub(super) fn candidate(mode: &ModeInfo, seed: u64) -> Result<Source, ScenarioError> {
         let generator = ScenarioGenerator::new(mode.clone(), seed, Overrides::default());
-        super::candidate(&generator, 0)
+        Ok(super::candidate(&generator, 0)?.print())
     }
 }

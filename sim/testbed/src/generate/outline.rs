@@ -1,19 +1,22 @@
-//! The text of one generated scenario: its cluster, environment, options and workload, and then its faults.
+//! The system of one generated scenario: its cluster, environment, options and workload.
 
 use std::fmt::Write as _;
 
 use netsplit::{OpKind, Span};
+use netsplit_format::document::Document;
 use netsplit_format::source::{key, quoted};
+use toml::Table;
 
 use super::bandwidth::Limited;
 use super::load_shape::{Load, LoadShape, MANY_KEYS};
 use super::option_lines::{lines_of, set_option};
+use super::plan::{Plan, text};
 use super::scale::Scale;
 use super::theme::Themed;
-use super::{ATTEMPTS, Overrides, ScenarioGenerator, clocks, edges, faults, hot_key};
+use super::{ATTEMPTS, Overrides, ScenarioGenerator, clocks, edges, hot_key};
 use crate::name::Class;
 use crate::random::rng::Rng;
-use crate::scenario::{ModeInfo, Setup, Source};
+use crate::scenario::ModeInfo;
 use crate::setup::resources::ClockSetup;
 
 /// Head of the options.
@@ -98,13 +101,13 @@ impl Shape {
 
 /// Scenario whose faults are not chosen yet.
 pub(super) struct Outline {
-    pub(super) without_faults: Source,
-    /// Clocks that are not in the text yet, since their limits depend on the configuration.
+    pub(super) plan: Plan,
+    /// Clocks that are not in the plan yet, since their limits depend on the configuration.
     pub(super) clock: ClockSetup,
-    rng: Rng,
+    pub(super) rng: Rng,
     pub(super) themed: Option<Themed>,
     /// The mode without the faults that the theme excludes, and with the cluster of the options.
-    narrowed: Option<ModeInfo>,
+    pub(super) narrowed: Option<ModeInfo>,
 }
 
 impl Outline {
@@ -144,48 +147,38 @@ impl Outline {
         }
         let mode = narrowed.as_ref().unwrap_or(mode);
         let title = themed.as_ref().map_or(String::new(), Themed::title);
-        let mut text = format!(
-            "# Generated from seed {seed}{title}.\nmode = {}\nnodes = {numbers}\nseeds = \"{seed}..{}\"\nduration = \"{duration}\"\n",
+        let mut declared = format!(
+            "mode = {}\nnodes = {numbers}\nseeds = \"{seed}..{}\"\nduration = \"{duration}\"\n",
             quoted(mode.name),
             seed.saturating_add(1),
         );
         if let Some(bug) = overrides.bug {
-            let _ = writeln!(text, "bug = {}", quoted(bug));
+            let _ = writeln!(declared, "bug = {}", quoted(bug));
         }
-        text += &(environment + &options);
+        let mut plan = Plan {
+            path: super::path_of(mode, seed),
+            origin: format!("Generated from seed {seed}{title}."),
+            declared: declared + &environment + &options,
+            ..Plan::default()
+        };
         if mode.has_clients && !mode.operations.is_empty() {
             let lines = options.strip_prefix(OPTIONS).unwrap_or_default();
             let edges = || edges::choose(mode, &mut Rng::of_dense(seed, ATTEMPTS), lines);
             let edges = shape.has_edges.then(edges);
-            let keys = edges.as_ref().and_then(|it| it.keys);
-            text += &workload(
-                mode,
-                &mut rng,
-                themed.as_ref(),
-                limited.as_ref(),
-                (shape, keys),
-            );
-            text.extend(edges.map(|it| it.lines));
+            let (themed, limited) = (themed.as_ref(), limited.as_ref());
+            let keys = edges.as_ref().and_then(|edges| edges.keys);
+            plan.settings = workload(mode, &mut rng, themed, limited, (shape, keys));
+            if let Some(edges) = edges {
+                edges.set(&mut plan.settings);
+            }
         }
         Outline {
-            without_faults: Source::new(super::path_of(mode, seed), text),
+            plan,
             clock,
             rng,
             themed,
             narrowed,
         }
-    }
-
-    /// The `[[fault]]`s of the scenario, whose other parts are in `setup`, and the names of their motifs.
-    pub(super) fn faults(
-        self,
-        mode: &ModeInfo,
-        setup: &Setup,
-        shape: Shape,
-        dense: Rng,
-    ) -> (String, Vec<&'static str>) {
-        let mode = self.narrowed.as_ref().unwrap_or(mode);
-        faults::of_scenario(mode, setup, shape, self.themed, [self.rng, dense])
     }
 }
 
@@ -279,7 +272,7 @@ fn workload(
     themed: Option<&Themed>,
     limited: Option<&Limited>,
     (shape, edge_keys): (Shape, Option<u32>),
-) -> String {
+) -> Document {
     let mut clients = shape.scale.clients(rng, MOST_CLIENTS);
     let (slow, fast) = (*mode.generator.rate.start(), *mode.generator.rate.end());
     let mut rate = shape.scale.rate(rng, slow, fast);
@@ -310,28 +303,17 @@ fn workload(
         keys,
         faster: 1,
     };
-    let Load {
-        clients,
-        readers,
-        keys,
-        faster,
-    } = shape.load.apply(load, SHAPED_SERVERS);
-    let rate = (rate * faster).min(fast.max(rate));
-    let readers = if readers > 0 {
-        format!("readers = {readers}\n")
-    } else {
-        String::new()
-    };
-    let mix = mix
-        .iter()
-        .map(|(name, weight)| format!("{} = {weight}", key(name)));
-    let mix: Vec<String> = mix.collect();
+    let load = shape.load.apply(load, SHAPED_SERVERS);
+    let rate = (rate * load.faster).min(fast.max(rate));
+    let mut settings = Document::default();
+    load.set(&mut settings, format!("{rate}/s"));
+    let weight = |(name, weight): (&str, u32)| (name.to_owned(), weight.into());
+    let mix = Table::from_iter(mix.into_iter().map(weight));
+    settings.set(&["workload", "mix"], Some(mix.into()));
     let value = rng.one(mode.generator.values);
-    let value = limited.map_or(value, |it| it.limit.value);
-    format!(
-        "\n[workload]\nclients = {clients}\n{readers}rate = \"{rate}/s\"\nkeys = {keys}\nmix = {{ {} }}\nvalue = \"{value}\"\n",
-        mix.join(", ")
-    )
+    let value = limited.map_or(value, |limited| limited.limit.value);
+    settings.set(&["workload", "value"], text(value));
+    settings
 }
 
 /// Weights of some operations. They have a write, or the nearest to one that the mode has, and a read for readers.

@@ -53,13 +53,13 @@ impl Pace {
     }
 
     /// For the comment at the top of a scenario.
-    pub(super) fn story(&self) -> String {
-        match (self.start, self.failover) {
-            (Some(start), Some(failover)) => {
-                format!("\nThe system starts in {start}, and a failover counts as {failover}.")
+    pub(super) fn story(&self) -> Option<String> {
+        let start = self.start?;
+        Some(match self.failover {
+            Some(failover) => {
+                format!("The system starts in {start}, and a failover counts as {failover}.")
             }
-            (Some(start), None) => format!("\nThe system starts in {start}. No failover was seen."),
-            (None, _) => String::new(),
-        }
+            None => format!("The system starts in {start}. No failover was seen."),
+        })
     }
 }

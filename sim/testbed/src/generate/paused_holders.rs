@@ -1,10 +1,11 @@
 //! Clients that are paused for longer than their leases, as by a garbage collector. They go on as if they still held them.
 
-use netsplit::{Span, SpanRange};
+use netsplit::{NodeId, Span};
 use netsplit_format::document::Document;
-use toml::{Table, Value};
 
+use super::plan::{FaultEffect, Plan, append, text};
 use super::{ScenarioGenerator, is_fault_free};
+use crate::faults::target::Target;
 
 impl ScenarioGenerator {
     /// Pauses clients again and again, if they hold leases of this length.
@@ -27,23 +28,14 @@ fn add_pauses(document: &mut Document, lease: Span, seed: u64) -> Option<()> {
         .as_integer()?
         .cast_unsigned();
     let duration: Span = document.at(&["duration"])?.as_str()?.parse().ok()?;
-    let (duration, mut faults) = (duration.max(lease * 6), document.faults());
-    let range = |min, max| Value::from(SpanRange::new(min, max).to_string());
+    let (duration, mut pauses) = (duration.max(lease * 6), Plan::default());
     for turn in 0..(1 + seed % 2).min(clients.saturating_sub(1)) {
-        let keys = [
-            ("at", range(duration / 4, duration / 2)),
-            ("every", range(lease * 3, lease * 4)),
-            ("for", range(lease * 3 / 2, lease * 5 / 2)),
-            (
-                "pause",
-                format!("c{}", 1 + (seed / 2 + turn) % clients).into(),
-            ),
-        ];
-        faults.push(Table::from_iter(
-            keys.map(|(key, value)| (key.to_owned(), value)),
-        ));
+        let client = NodeId::client(1 + ((seed / 2 + turn) % clients) as u32);
+        let pause = FaultEffect::on("pause", Target::Node(client));
+        let (at, lasts) = (duration / 4..=duration / 2, lease * 3 / 2..=lease * 5 / 2);
+        pauses.add(at, lasts, pause).every(lease * 3..=lease * 4);
     }
-    *document = document.with_faults(faults);
-    document.set(&["duration"], Some(duration.to_string().into()));
+    append(document, "fault", &pauses.faults);
+    document.set(&["duration"], text(duration));
     Some(())
 }

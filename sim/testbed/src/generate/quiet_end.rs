@@ -5,11 +5,13 @@
 //! a mode that guarantees it one client stays down. So is the detection of a dead member, which random faults seldom leave alone for
 //! long enough: in a membership protocol, one server dies when the other faults are over.
 
-use netsplit::{Span, SpanRange};
+use netsplit::{NodeId, Span, SpanRange};
 
 use super::bandwidth::Limited;
-use super::{clocks, fault_kinds};
-use crate::random::rng::Rng;
+use super::clocks;
+use super::plan::FaultEffect;
+use super::stage::Stage;
+use crate::faults::target::Target;
 use crate::scenario::{ModeInfo, Setup, USUAL_SERVERS};
 
 /// Every so many seeds one has a quiet end. It is a prime, so that shards get equal shares of these long runs.
@@ -51,38 +53,30 @@ pub(super) fn choose(
     (is_chosen && needed > Span::ZERO).then(|| needed + setup.length / 2)
 }
 
-/// A `[[fault]]` that crashes the last client for the rest of the fault phase, if the mode removes dead clients and two others remain.
-pub(super) fn dead_client(mode: &ModeInfo, setup: &Setup, quiet_end: Span) -> String {
+/// Crashes the last client for the rest of the fault phase, if the mode removes dead clients and two others remain.
+pub(super) fn dead_client(stage: &mut Stage, quiet_end: Span) {
+    let (mode, setup) = (stage.mode, stage.setup);
     let clients = setup.workload.clients;
     let crashes_clients = mode.generator.clients > 0 && !mode.excludes("crash");
-    if !setup.contract.removes_dead_clients || !crashes_clients || clients < 3 {
-        return String::new();
+    if setup.contract.removes_dead_clients && crashes_clients && clients >= 3 {
+        let at = SpanRange::new(setup.length / 2, setup.length);
+        let crash = FaultEffect::on("crash", Target::Node(NodeId::client(clients)));
+        stage.plan.add(at, setup.length - at.min + quiet_end, crash);
     }
-    let at = SpanRange::new(setup.length / 2, setup.length);
-    let rest = setup.length - at.min + quiet_end;
-    format!("\n[[fault]]\nat = \"{at}\"\nfor = \"{rest}\"\ncrash = \"c{clients}\"\n")
 }
 
-/// A `[[fault]]` that takes a member away for longer than its detection may take, in a membership protocol that survives that.
-pub(super) fn dead_member(
-    rng: &mut Rng,
-    mode: &ModeInfo,
-    setup: &Setup,
-    quiet_end: Span,
-) -> String {
-    let Some(terms) = setup.membership.as_ref().filter(|it| it.members.len() > 1) else {
-        return String::new();
+/// Takes a member away for longer than its detection may take, in a membership protocol that survives that.
+pub(super) fn dead_member(stage: &mut Stage, quiet_end: Span) {
+    let (length, terms) = (stage.setup.length, stage.setup.membership.as_ref());
+    let Some(terms) = terms.filter(|terms| terms.members.len() > 1) else {
+        return;
     };
-    let kinds = ["crash", "power_loss", "pause"].into_iter();
-    let kinds = Vec::from_iter(kinds.filter(|it| fault_kinds::is_possible(mode, setup, it)));
-    if kinds.is_empty() {
-        return String::new();
+    let mut kinds = vec!["crash", "power_loss", "pause"];
+    kinds.retain(|kind| stage.has_repeated(kind));
+    if !kinds.is_empty() {
+        let kind = stage.rng.one(&kinds);
+        let member = Target::Node(stage.rng.one(&terms.members));
+        // The other faults end within an eighth of the usual duration after it.
+        stage.hit(kind, &member, length + length / 8, quiet_end - length / 4);
     }
-    let (kind, member) = (rng.one(&kinds), rng.one(&terms.members));
-    // The other faults end within an eighth of the usual duration after it.
-    let (at, lasts) = (
-        setup.length + setup.length / 8,
-        quiet_end - setup.length / 4,
-    );
-    format!("\n[[fault]]\nat = \"{at}\"\nfor = \"{lasts}\"\n{kind} = \"{member}\"\n")
 }

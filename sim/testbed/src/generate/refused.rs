@@ -3,8 +3,10 @@
 //! The generator replaces a refused scenario by another one, since two valid choices may exclude each other. Without this
 //! check a misspelled option would never be tested, and the sweep would pass.
 
+use netsplit::Span;
 use netsplit_format::source::quoted;
 
+use super::plan::FaultEffect;
 use super::{Outline, Overrides, ScenarioGenerator, Shape};
 use crate::scenario::{ModeInfo, ScenarioError};
 
@@ -30,11 +32,13 @@ pub(crate) fn refused_choices(mode: &ModeInfo) -> Vec<String> {
     let mut generator = ScenarioGenerator::new(mode.clone(), 0, Overrides::default());
     for seed in 0..TRIALS {
         generator.seed = seed;
-        let mut source = Outline::new(&generator, 0, Shape::default()).without_faults;
+        let mut plan = Outline::new(&generator, 0, Shape::default()).plan;
         // In every second trial only, so that a wrong target hides no other choice.
-        if let Some(line) = fault_at_target(mode).filter(|_| seed % 2 == 1) {
-            source.text += &format!("\n[[fault]]\nat = \"0s\"\nfor = \"1ms\"\n{line}\n");
+        if let Some(target) = mode.generator.target.filter(|_| seed % 2 == 1) {
+            let pause = FaultEffect::on("pause", target);
+            plan.add(Span::ZERO, Span::millis(1), pause);
         }
+        let source = plan.print();
         let occurs = |choice: &Choice| source.text.lines().any(|line| line == choice.line);
         if unaccepted.is_empty() {
             break;
@@ -72,11 +76,6 @@ impl Choice {
     }
 }
 
-/// Line of a fault that strikes [`netsplit::GeneratorConfig::target`].
-fn fault_at_target(mode: &ModeInfo) -> Option<String> {
-    Some(format!("pause = {}", quoted(mode.generator.target?)))
-}
-
 /// All choices of a mode, each once.
 fn declared(mode: &ModeInfo) -> Vec<Choice> {
     let mut all: Vec<Choice> = Vec::new();
@@ -100,7 +99,7 @@ fn declared(mode: &ModeInfo) -> Vec<Choice> {
         .chain(generator.keys.iter().map(|it| format!("keys = {it}")))
         .chain(generator.values.iter().map(|it| text("value", it)))
         .chain(generator.options.iter().map(|row| row.join("\n")))
-        .chain(fault_at_target(mode))
+        .chain(generator.target.map(|target| text("pause", target)))
         .for_each(|lines| add("GENERATOR", &lines));
     for theme in mode.themes {
         for nodes in theme.nodes {

@@ -9,15 +9,17 @@ use toml::{Table, Value};
 
 use super::load_shape::LoadShape;
 use super::outline::Shape;
+use super::plan::{Plan, PlannedFault, later, text};
 use super::scale::Scale;
 use super::theme::Themed;
 use super::{
-    Overrides, Pace, ScenarioGenerator, fault_kinds, faults, is_fault_free, parts, path_of,
-    survives, swept_load,
+    Overrides, Pace, ScenarioGenerator, fault_kinds, faults, is_fault_free, path_of, survives,
+    swept_load,
 };
 use crate::faults::kinds;
+use crate::faults::target::Target;
 use crate::random::rng::Rng;
-use crate::scenario::{ModeInfo, ScenarioError, Setup, Source};
+use crate::scenario::{ModeInfo, ScenarioError, Setup};
 
 /// Percentage of the scenarios that have motifs, and of the others that have dense faults. The rest have a few random ones.
 const MOTIFS: usize = 75;
@@ -188,13 +190,8 @@ impl SweptFile {
             .with(&["duration"], Some(duration.to_string().into()))
     }
 
-    /// The scenario of a seed and its story. It has no `violated`, which is about the faults of the file.
-    pub(super) fn scenario(
-        &self,
-        mut mode: ModeInfo,
-        pace: &Pace,
-        seed: u64,
-    ) -> Result<(Document, String), ScenarioError> {
+    /// The plan of a seed. It has no `violated`, which is about the faults of the file.
+    pub(super) fn plan(&self, mut mode: ModeInfo, pace: &Pace, seed: u64) -> Plan {
         let mut document = self.document.with_faults(Vec::new());
         let (mut setup, mut rng) = (self.setup.clone(), Rng::of_scale(seed));
         let delays = self.choose_start(&mut document, seed, &mut rng);
@@ -203,33 +200,36 @@ impl SweptFile {
             document.set(&["expect", "violated"], None);
             document.set(&["expect", "beyond_fault_model"], Some(true.into()));
         }
-        document.set(
-            &["seeds"],
-            Some(format!("{seed}..{}", seed.saturating_add(1)).into()),
-        );
-        let mut story = match &setup.source.path {
-            path if *path == path_of(&mode, seed) => format!("Generated from seed {seed}."),
-            path => format!("Generated from {path} with seed {seed}."),
-        };
+        let seeds = format!("{seed}..{}", seed.saturating_add(1));
+        document.set(&["seeds"], text(seeds));
         let (calm, duration) = pace.times(setup.length);
         let keeps_load = keeps_load(&document, &setup);
-        let shape_load = |document: &mut Document, until: Span, rng| match keeps_load {
-            true => LoadShape::Usual,
-            false => {
+        let mut plan = Plan {
+            path: path_of(&mode, seed),
+            origin: match &setup.source.path {
+                path if *path == path_of(&mode, seed) => format!("Generated from seed {seed}."),
+                path => format!("Generated from {path} with seed {seed}."),
+            },
+            shape: Some(LoadShape::Usual),
+            settings: document,
+            ..Plan::default()
+        };
+        let shape_load = |plan: &mut Plan, until: Span, rng| {
+            if !keeps_load {
                 let shape = swept_load::choose(&setup, pace, rng);
-                swept_load::apply(shape, document, &setup, calm.min(until)..until);
-                shape
+                swept_load::apply(shape, plan, &setup, until - calm.min(until));
             }
         };
         if is_fault_free(seed) {
-            story += &parts::line(shape_load(&mut document, setup.length, None), &[]);
-            return Ok((document, story));
+            shape_load(&mut plan, setup.length, None);
+            return plan.delayed(calm);
         }
         let duration =
             duration.max(calm + setup.expect.unavailable_with_majority.unwrap_or_default() * 2);
-        document.set(&["duration"], Some(duration.to_string().into()));
+        plan.settings.set(&["duration"], text(duration));
         let mut choices = Rng::of_motifs(seed);
-        let load = shape_load(&mut document, duration, Some(&mut choices));
+        shape_load(&mut plan, duration, Some(&mut choices));
+        let load = plan.shape.unwrap_or_default();
         let mut shape = Shape {
             load,
             may_silence: !keeps_load && ![LoadShape::Quiet, LoadShape::Crowd].contains(&load),
@@ -239,7 +239,7 @@ impl SweptFile {
             (true, _) => shape.motifs_from = Some(Span::ZERO),
             (false, is_dense) => shape.scale = if is_dense { Scale::Dense } else { Scale::Full },
         }
-        move_steps(&mut document, calm..duration, &mut choices);
+        move_steps(&mut plan.settings, calm..duration, &mut choices);
         // Faults see one client, and count from the end of the calm start.
         (setup.length, setup.workload.clients) = (duration - calm, 1);
         let victim = choose_victim(&mode, &setup, &mut rng);
@@ -250,11 +250,11 @@ impl SweptFile {
         if has_links && choices.often(WITHOUT_RESTARTS) {
             mode.facts.excluded_faults.extend(RESTARTS);
         }
-        let (drawn, motifs) = draw_faults(&mode, &setup, shape, seed)?;
-        self.add_drawn(&mut document, &drawn, calm, victim);
-        document.set(&["expect", "all_faults"], Some(false.into()));
-        story += &(parts::line(shape.load, &motifs) + &pace.story());
-        Ok((document, story))
+        add_faults(&mut plan, &mode, &setup, shape, seed);
+        self.spare_all_but(victim, &mut plan);
+        give_ids(&mut plan);
+        plan.pace = pace.story();
+        plan.delayed(calm)
     }
 
     /// The latency and the time of a sync. Scenarios that share a start have the same.
@@ -271,36 +271,17 @@ impl SweptFile {
         delays
     }
 
-    /// Adds the generated steps, loads and faults to those of the file.
-    fn add_drawn(&self, document: &mut Document, drawn: &Document, calm: Span, victim: NodeId) {
-        for list in ["step", "load", "fault"] {
-            let mut tables = tables(drawn, list);
-            tables.iter_mut().for_each(|it| self.fit(it, calm, victim));
-            if list == "fault" {
-                give_ids(&mut tables, document);
-            }
-            let all = Vec::from_iter(
-                self::tables(document, list)
-                    .into_iter()
-                    .chain(tables)
-                    .map(Value::Table),
-            );
-            document.set(&[list], (!all.is_empty()).then(|| all.into()));
-        }
-    }
-
-    /// Moves a fault, a step or a load behind the calm start. Only the `victim` loses what is on its disk.
-    fn fit(&self, table: &mut Table, calm: Span, victim: NodeId) {
-        delay(table, calm);
-        for kind in kinds()
-            .filter(|kind| kind.loses_data || self.one_loses_power && kind.key == "power_loss")
-        {
-            match table.get_mut(kind.key) {
-                Some(Value::Table(table)) => {
-                    drop(table.insert("on".into(), victim.to_string().into()))
+    /// Lets only the `victim` lose what is on its disk.
+    fn spare_all_but(&self, victim: NodeId, plan: &mut Plan) {
+        for PlannedFault { effect, .. } in &mut plan.faults {
+            let loses_data = kinds().any(|kind| kind.key == effect.key && kind.loses_data);
+            if loses_data || self.one_loses_power && effect.key == "power_loss" {
+                match &mut effect.value {
+                    Value::Table(table) => {
+                        drop(table.insert("on".into(), Target::Node(victim).into()))
+                    }
+                    target => *target = Target::Node(victim).into(),
                 }
-                Some(target) => *target = victim.to_string().into(),
-                None => {}
             }
         }
     }
@@ -319,15 +300,6 @@ fn time_of(table: &Table) -> Option<SpanRange> {
     table.get("at")?.as_str()?.parse().ok()
 }
 
-fn delay(table: &mut Table, by: Span) {
-    if let Some(SpanRange { min, max }) = time_of(table) {
-        table.insert(
-            "at".into(),
-            SpanRange::new(min + by, max + by).to_string().into(),
-        );
-    }
-}
-
 /// Moves the file's steps later, all by the same time, so that they meet other faults. Those of the calm start may be what makes the
 /// system serve, and stay.
 fn move_steps(document: &mut Document, phase: Range<Span>, rng: &mut Rng) {
@@ -338,15 +310,12 @@ fn move_steps(document: &mut Document, phase: Range<Span>, rng: &mut Rng) {
     let by = Span::millis(
         (phase.end - last.min(phase.end)).as_nanos() / 1_000_000 * rng.below(75) as u64 / 100,
     );
-    let is_later = |step: &&mut Table| time_of(step).is_some_and(|it| it.min >= phase.start);
-    steps
-        .iter_mut()
-        .filter(is_later)
-        .for_each(|it| delay(it, by));
-    document.set(
-        &["step"],
-        Some(Vec::from_iter(steps.into_iter().map(Value::Table)).into()),
-    );
+    for step in &mut steps {
+        if let Some(at) = time_of(step).filter(|at| at.min >= phase.start) {
+            step.insert("at".into(), later(at, by).to_string().into());
+        }
+    }
+    document.set(&["step"], Some(steps.into()));
 }
 
 /// The server that loses data. It is of a class that names files to damage, if one does.
@@ -371,41 +340,26 @@ fn lacks(name: &str) -> &'static str {
         .map_or("more servers", |it| it.lacks)
 }
 
-/// The faults of a seed, and the names of their motifs. A draw can come out empty, for example if no dense fault is of a kind that the
-/// system survives.
-fn draw_faults(
-    mode: &ModeInfo,
-    setup: &Setup,
-    shape: Shape,
-    seed: u64,
-) -> Result<(Document, Vec<&'static str>), ScenarioError> {
-    let draw = |attempt| {
-        let shape = if attempt == 0 {
-            shape
-        } else {
-            Shape {
-                load: shape.load,
-                ..Shape::default()
-            }
-        };
+/// Adds the faults of a seed. A draw can come out empty, for example if no dense fault is of a kind that the system survives.
+fn add_faults(plan: &mut Plan, mode: &ModeInfo, setup: &Setup, mut shape: Shape, seed: u64) {
+    let bursts = plan.loads.len();
+    for attempt in 0..super::ATTEMPTS {
         let themed = Themed::choose(mode, seed, attempt, None);
         let sources = [Rng::new(seed, attempt), Rng::of_dense(seed, attempt)];
-        let (text, mut motifs) = faults::of_scenario(mode, setup, shape, themed, sources);
-        motifs.extend(motifs.is_empty().then_some(if shape.scale == Scale::Dense {
-            "dense faults"
-        } else {
-            "random faults"
-        }));
-        (text, motifs)
-    };
-    let (text, motifs) = (0..super::ATTEMPTS)
-        .map(draw)
-        .find(|it| it.0.contains("[[fault]]") || it.0.contains("[[step]]"))
-        .unwrap_or_default();
-    Ok((
-        Document::read(&Source::new(path_of(mode, seed), text))?,
-        motifs,
-    ))
+        faults::add(plan, mode, setup, shape, themed, sources);
+        if plan.motifs.is_empty() {
+            plan.motifs.push(match shape.scale {
+                Scale::Dense => "dense faults",
+                _ => "random faults",
+            });
+        }
+        if !plan.faults.is_empty() || !plan.steps.is_empty() {
+            return;
+        }
+        plan.motifs.clear();
+        plan.loads.truncate(bursts);
+        (shape.scale, shape.motifs_from) = (Scale::Full, None);
+    }
 }
 
 /// Whether a file has phases of load of its own, or bounds that depend on its load.
@@ -448,14 +402,14 @@ fn vary_delays(
 }
 
 /// Gives faults the `id`s that no step has, if steps name theirs.
-fn give_ids(faults: &mut [Table], document: &Document) {
-    let steps = document.at(&["step"]).and_then(Value::as_array);
-    let steps = steps.map_or(&[][..], Vec::as_slice);
+fn give_ids(plan: &mut Plan) {
+    let steps = tables(&plan.settings, "step");
     let ids = steps.iter().filter_map(|step| step.get("id")?.as_integer());
     // A step without an `id` takes the one after that of the table before it.
     if let Some(last) = ids.max() {
-        for (fault, id) in faults.iter_mut().zip(last + steps.len() as i64..) {
-            fault.insert("id".into(), id.into());
+        let first = last + (steps.len() + plan.steps.len()) as i64;
+        for (fault, id) in plan.faults.iter_mut().zip(first..) {
+            fault.id = Some(id);
         }
     }
 }
@@ -467,6 +421,7 @@ mod tests {
     use crate::faults::{Facility, Fault, FaultKind, PACKET_FAULTS};
     use crate::generate::survivable;
     use crate::kv_mode::KvMode;
+    use crate::scenario::Source;
 
     fn mode() -> ModeInfo {
         ModeInfo::of::<KvMode>()
@@ -474,7 +429,8 @@ mod tests {
 
     /// Some scenarios for three servers, each of which must be valid.
     fn scenarios(survives: &[&str], seeds: u64) -> Vec<Setup> {
-        scenarios_of(3, survives, seeds)
+        let all = scenarios_of(3, survives, seeds).into_iter();
+        all.map(|(setup, _)| setup).collect()
     }
 
     #[test]
@@ -484,11 +440,12 @@ mod tests {
         }
     }
 
-    fn scenarios_of(servers: u32, survives: &[&str], seeds: u64) -> Vec<Setup> {
+    /// Scenarios with their parts.
+    fn scenarios_of(servers: u32, survives: &[&str], seeds: u64) -> Vec<(Setup, Vec<String>)> {
         let text = "mode = 'kv'\nnodes = 3\nseeds = '0..1'\nduration = '8s'\nexpect.beyond_fault_model = true\n\
                     workload = { clients = 3, rate = '10/s', keys = 1, mix = { put = 1 } }";
-        let read = |source: Source| mode().read(&source);
-        let mut file = read(Source::new(
+        let read = |source: &Source| mode().read(source);
+        let mut file = read(&Source::new(
             "file.toml",
             text.replace("nodes = 3", &format!("nodes = {servers}")),
         ))
@@ -530,8 +487,8 @@ mod tests {
 
     #[test]
     fn scenarios_have_every_shape_and_motif_that_fits() {
-        let all = scenarios(&survivable(&mode()), 200);
-        let parts = BTreeSet::from_iter(all.iter().flat_map(|it| parts::parts_of(&it.source.text)));
+        let all = scenarios_of(3, &survivable(&mode()), 200);
+        let parts = BTreeSet::from_iter(all.into_iter().flat_map(|(_, parts)| parts));
         let motifs = "aimed strikes, blackout, damaged server takes over, dense faults, handover, lasting one-way partition, late links and a pause, random faults, \
             restart in a silence, second power loss, two faults on one target";
         let expected = motifs.split(", ").map(|it| format!("motif {it}"));

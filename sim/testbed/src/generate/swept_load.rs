@@ -1,13 +1,10 @@
 //! The workload of a swept file, in one of the [shapes](super::load_shape).
 
-use std::ops::Range;
-
 use netsplit::{OpKind, Span};
-use netsplit_format::document::Document;
-use toml::{Table, Value};
 
 use super::Pace;
 use super::load_shape::{Load, LoadShape};
+use super::plan::{Plan, PlannedLoad};
 use crate::random::rng::Rng;
 use crate::scenario::Setup;
 
@@ -36,17 +33,16 @@ pub(super) fn choose(setup: &Setup, pace: &Pace, rng: Option<&mut Rng>) -> LoadS
     }
 }
 
-/// Writes a shape into the document. Bursts fall into `phase`.
-pub(super) fn apply(shape: LoadShape, document: &mut Document, setup: &Setup, phase: Range<Span>) {
+/// Gives the workload of a plan this shape. Bursts fall into a fault phase of this length.
+pub(super) fn apply(shape: LoadShape, plan: &mut Plan, setup: &Setup, length: Span) {
+    plan.shape = Some(shape);
     let workload = &setup.workload;
     let rate = |factor: u32| {
         let asked = Span::secs(60) * u64::from(workload.clients * factor);
-        Value::from(
-            match asked.as_nanos() / workload.interval.as_nanos().max(1) {
-                a_minute @ 600.. => format!("{}/s", a_minute / 60),
-                a_minute => format!("{}/min", a_minute.max(1)),
-            },
-        )
+        match asked.as_nanos() / workload.interval.as_nanos().max(1) {
+            a_minute @ 600.. => format!("{}/s", a_minute / 60),
+            a_minute => format!("{}/min", a_minute.max(1)),
+        }
     };
     let usual = Load {
         clients: workload.clients,
@@ -56,28 +52,14 @@ pub(super) fn apply(shape: LoadShape, document: &mut Document, setup: &Setup, ph
     };
     let load = shape.apply(usual, setup.servers.len() as u32);
     if load != usual {
-        document.set(&["workload", "rate"], Some(rate(load.faster)));
-        document.set(&["workload", "clients"], Some(load.clients.into()));
-        let readers = (load.readers > 0).then(|| load.readers.into());
-        document.set(&["workload", "readers"], readers);
-        document.set(&["workload", "keys"], Some(load.keys.into()));
+        load.set(&mut plan.settings, rate(load.faster));
     }
-    let lasts = Span::millis((phase.end - phase.start).as_nanos() / (BURSTS * 4) / 1_000_000);
+    let lasts = Span::millis(length.as_nanos() / (BURSTS * 4) / 1_000_000);
     if shape == LoadShape::Crowd && lasts > Span::ZERO {
-        let burst = |turn| {
-            let at = phase.start + lasts * (turn * 4);
-            let keys = [
-                ("at", at.to_string().into()),
-                ("for", lasts.to_string().into()),
-                ("rate", rate(BURST_FACTOR)),
-            ];
-            Value::Table(Table::from_iter(
-                keys.map(|(key, value)| (key.to_owned(), value)),
-            ))
-        };
-        document.set(
-            &["load"],
-            Some(Vec::from_iter((0..BURSTS).map(burst)).into()),
-        );
+        plan.loads.extend((0..BURSTS).map(|turn| PlannedLoad {
+            at: lasts * (turn * 4),
+            lasts,
+            rate: rate(BURST_FACTOR),
+        }));
     }
 }

@@ -3,7 +3,8 @@
 
 use netsplit::Span;
 
-use super::{AWAY, Motif, Stage, after};
+use super::{AWAY, Motif, Stage};
+use crate::faults::target::Target;
 use crate::faults::world_event::WorldEvent;
 use crate::name::texts;
 
@@ -22,7 +23,7 @@ fn play(stage: &mut Stage) {
             stage.beats(150, 300),
         );
         if stage.rng.often(50) && stage.setup.servers.len() > 1 {
-            stage.add((kind, &target), at, lasts, "");
+            stage.hit(kind, &target, at, lasts);
         }
     }
     stage.rounds(2).into_iter().for_each(|at| strike(stage, at));
@@ -48,9 +49,9 @@ fn strike(stage: &mut Stage, at: Span) {
         "pause",
     ]);
     let target = if kind == "power_loss" && stage.has_blackouts() && stage.rng.often(50) {
-        "all"
+        Target::All
     } else {
-        "that_node"
+        Target::ThatNode
     };
     let lasts = match kind {
         "power_loss" | "crash" if stage.rng.often(80) => stage.beats(0, 5),
@@ -63,5 +64,6 @@ fn strike(stage: &mut Stage, at: Span) {
         setup.disk.flush.max * 5,
         stage.beat / 4,
     ]);
-    stage.add((kind, target), at, lasts, &after(event, delay));
+    let fault = stage.hit(kind, &target, at, lasts);
+    fault.after(event).within(delay);
 }

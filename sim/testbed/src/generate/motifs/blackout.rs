@@ -2,6 +2,8 @@
 //! whatever it has promised. Slow disks widen the time in which they have not.
 
 use super::{Motif, Stage};
+use crate::faults::target::Target::{self, All, Any, Majority, Minority, ThatNode};
+use crate::faults::world_event::WorldEvent;
 
 pub(super) const MOTIF: Motif = Motif {
     name: "blackout",
@@ -15,25 +17,25 @@ fn play(stage: &mut Stage) {
             .into_iter()
             .filter(|it| stage.has(it)),
     );
-    let when = stage.after_response();
-    let last = stage
-        .mode
-        .chief()
-        .unwrap_or(if when.is_empty() { "any" } else { "that_node" });
+    let response = (stage.setup.workload.clients > 0).then(|| WorldEvent::Response.name());
+    let responder = response.map_or(Any, |_| ThatNode);
+    let last = stage.chief().unwrap_or(responder);
     for at in stage.rounds(5) {
         let lead = stage.beats(5, 50);
         if !delays.is_empty() && stage.rng.often(75) {
-            let targets = &["all", "majority", "majority", "minority"]
-                [..if stage.setup.servers.len() > 2 { 4 } else { 1 }];
+            let targets: &[Target] = match stage.setup.servers.len() {
+                3.. => &[All, Majority, Majority, Minority],
+                _ => &[All],
+            };
             let (kind, slow) = (stage.rng.one(&delays), stage.rng.one(targets));
-            stage.add((kind, slow), at, stage.beat, "");
+            stage.hit(kind, &slow, at, stage.beat);
         }
         let at = at + lead;
         if stage.setup.servers.len() > 2 {
             let (kind, lasts) = (stage.kind(&["partition", "crash"]), stage.beats(150, 250));
-            stage.add((kind, last), at, lasts, when);
+            stage.hit(kind, &last, at, lasts).after(response);
         }
         let lasts = stage.beats(2, 30);
-        stage.add(("power_loss", "all"), at, lasts, when);
+        stage.hit("power_loss", &All, at, lasts).after(response);
     }
 }

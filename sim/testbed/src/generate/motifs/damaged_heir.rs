@@ -1,9 +1,8 @@
 //! The disk of one server is damaged, and then the others are taken away in turn. So the damaged server takes over, and serves from
 //! what it has. While it only follows, no client sees what it has lost.
 
-use netsplit::NodeId;
-
 use super::{Motif, Stage};
+use crate::faults::target::Target;
 use crate::faults::{FaultKind, kinds};
 
 pub(super) const MOTIF: Motif = Motif {
@@ -33,14 +32,9 @@ fn play(stage: &mut Stage) {
             stage.sample(kind, at);
             at = at + stage.beats(55, 70);
         }
-        for other in stage
-            .rng
-            .some(others.clone(), 2)
-            .iter()
-            .map(NodeId::to_string)
-        {
+        for other in stage.rng.some(others.clone(), 2) {
             let (kind, lasts) = (stage.kind(BRIEFLY_AWAY), stage.beats(150, 250));
-            stage.add((kind, &other), at, lasts, "");
+            stage.hit(kind, &Target::Node(other), at, lasts);
             at = at + lasts + stage.beats(30, 60);
         }
     }

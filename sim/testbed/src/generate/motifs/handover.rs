@@ -22,10 +22,10 @@ fn play(stage: &mut Stage) {
             stage.beats(200, 300),
         );
         let [first, second] = [(); 2].map(|()| stage.kind(&["partition", "partition", "pause"]));
-        stage.add((first, lagging), at, lag, "");
+        stage.hit(first, lagging, at, lag);
         if let Some(restart) = ["power_loss", "crash"].into_iter().find(|it| stage.has(it)) {
-            stage.add((restart, pivot), at + lag, down, "");
+            stage.hit(restart, pivot, at + lag, down);
         }
-        stage.add((second, absent), at + lag, away, "");
+        stage.hit(second, absent, at + lag, away);
     }
 }

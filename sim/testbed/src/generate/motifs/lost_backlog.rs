@@ -1,9 +1,8 @@
 //! A queue fills while its server cannot get rid of the items, and then loses them. A task of async code takes an item as soon as it
 //! can, so its queue is empty at most other times.
 
-use netsplit_format::source::quoted;
-
 use super::{Motif, Stage};
+use crate::generate::plan::FaultEffect;
 
 pub(super) const MOTIF: Motif = Motif {
     name: "lost backlog",
@@ -21,13 +20,11 @@ fn play(stage: &mut Stage) {
             .into_iter()
             .find(|it| stage.has(it))
         {
-            stage.add((kind, &target), at, lasts, "");
+            stage.hit(kind, &target, at, lasts);
         }
-        let (on, queue) = (quoted(&target), quoted(stage.rng.one(&stage.mode.queues)));
+        let queue = stage.rng.one(&stage.mode.queues);
         let loss = at + stage.beats(20, 90).min(lasts);
-        stage.strike(
-            loss,
-            &format!("drop_queue = {{ on = {on}, queue = {queue} }}"),
-        );
+        let effect = FaultEffect::of("drop_queue").with("on", target);
+        stage.plan.add_instant(loss, effect.with("queue", queue));
     }
 }

@@ -28,10 +28,5 @@ fn needed(stage: &Stage) -> Span {
 fn play(stage: &mut Stage) {
     let (target, at) = (stage.target(), stage.window.start);
     stage.window.end = stage.window.end.max(at + needed(stage));
-    stage.add(
-        ("partition_one_way", &target),
-        at,
-        stage.window.end - at,
-        "",
-    );
+    stage.hit("partition_one_way", &target, at, stage.window.end - at);
 }

@@ -1,13 +1,11 @@
 //! An operator acts while a server is away, or a fault strikes while the operation is under way. The operation is a command that the
 //! file defines and has no step for, or a signal, an upgrade or the like.
 
-use std::fmt::Write as _;
-
 use netsplit::Span;
-use netsplit_format::source::quoted;
 
 use super::{AWAY, Motif, Stage};
 use crate::faults::{Facility, FaultKind, kinds};
+use crate::generate::plan::PlannedStep;
 use crate::name::Name;
 
 pub(super) const MOTIF: Motif = Motif {
@@ -19,8 +17,8 @@ pub(super) const MOTIF: Motif = Motif {
 /// The commands that are left. One may remove a member, so each is given once.
 fn commands<'a>(stage: &Stage<'a>) -> Vec<&'a Name> {
     let all = stage.mode.actions.iter().map(|action| &action.name);
-    let is_left =
-        |name: &&Name| !stage.setup.fault_keys.contains(name) && !stage.given.contains(name);
+    let is_given = |name: &Name| stage.plan.steps.iter().any(|step| step.command == *name);
+    let is_left = |name: &Name| !stage.setup.fault_keys.contains(name) && !is_given(name);
     Vec::from_iter(all.filter(|name| stage.mode.hosts_programs && is_left(name)))
 }
 
@@ -42,10 +40,12 @@ pub(super) fn perform(stage: &mut Stage, at: Span) {
         return;
     }
     if !commands.is_empty() && (operations.is_empty() || stage.rng.often(50)) {
-        let command = stage.rng.one(&commands);
-        let step = quoted(&format!("{command} {}", stage.target()));
-        let _ = write!(stage.text, "\n[[step]]\nat = \"{at}\"\ndo = {step}\n");
-        stage.given.push(command);
+        let (command, target) = (stage.rng.one(&commands).clone(), stage.target());
+        stage.plan.steps.push(PlannedStep {
+            at,
+            command,
+            target,
+        });
     } else if !operations.is_empty() {
         let kind = stage.rng.one(&operations);
         stage.sample(kind, at);
@@ -63,7 +63,7 @@ fn play(stage: &mut Stage) {
                 stage.beats(0, 150),
                 stage.beats(100, 250),
             );
-            stage.add((kind, &target), from + before, lasts, "");
+            stage.hit(kind, &target, from + before, lasts);
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Each new chief is taken away soon after its election. So logs differ in many terms, and none of them is repaired.
 
-use super::{AWAY, Motif, Stage, after};
+use super::{AWAY, Motif, Stage};
 
 pub(super) const MOTIF: Motif = Motif {
     name: "short reigns",
@@ -13,15 +13,20 @@ pub(super) const MOTIF: Motif = Motif {
 };
 
 fn play(stage: &mut Stage) {
-    let chief = stage.mode.chief().unwrap_or_default();
+    let chief = stage.chief().expect("the motif has no weight without it");
     // This begins the chain of elections, and again when it has ended.
     for at in stage.rounds(6) {
         let (kind, lasts) = (stage.kind(&["partition"]), stage.beats(150, 250));
-        stage.add((kind, chief), at, lasts, "");
+        stage.hit(kind, &chief, at, lasts);
     }
-    let (event, target) = stage.election();
+    let (event, target) = stage.election(&chief);
     let reign = stage.rng.one(&[0, 2, 10, 30, 60]);
-    let when = stage.again(stage.beat / 2) + &after(&event, stage.beats(reign, reign));
+    let (reign, every) = (stage.beats(reign, reign), stage.beat / 2);
+    // The fault comes again until the window ends.
+    let (start, end) = (stage.window.start, stage.window.end);
+    let count = ((end - start).as_nanos() / every.as_nanos().max(1)).max(1);
+    let only = (end + every < stage.setup.length).then(|| Vec::from_iter(1..=count as u32));
     let (kind, lasts) = (stage.kind(AWAY), stage.beats(100, 250));
-    stage.add((kind, target), stage.window.start, lasts, &when);
+    let fault = stage.hit(kind, &target, start, lasts);
+    fault.after(&*event).within(reign).every(every).only = only;
 }

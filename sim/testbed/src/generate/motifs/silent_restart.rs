@@ -2,10 +2,12 @@
 //! operation, an election or a former restart. A later write would have saved what these leave unsaved.
 
 use super::{Motif, RESTARTS, Stage, operation};
+use crate::faults::target::Target;
+use crate::generate::plan::PlannedLoad;
 
 pub(super) const MOTIF: Motif = Motif {
     name: "restart in a silence",
-    weight: |stage| match stage.may_silence && stage.has_any(RESTARTS) {
+    weight: |stage| match stage.shape.may_silence && stage.has_any(RESTARTS) {
         true if operation::is_possible(stage) => 5,
         is_possible => usize::from(is_possible),
     },
@@ -20,14 +22,20 @@ fn play(stage: &mut Stage) {
             at = at + stage.beats(50, 150);
         }
         let target = match stage.has_blackouts() && stage.rng.often(25) {
-            true => "all".to_owned(),
+            true => Target::All,
             false => stage.target(),
         };
         for _ in 0..stage.rng.between(1, 2) {
             let (kind, down) = (stage.kind(RESTARTS), stage.beats(2, 30));
-            stage.add((kind, &target), at, down, "");
+            stage.hit(kind, &target, at, down);
             at = at + down + stage.beats(50, 100);
         }
-        stage.silence(from, at - from);
+        if from < stage.setup.length {
+            stage.plan.loads.push(PlannedLoad {
+                at: from,
+                lasts: at.min(stage.setup.length) - from,
+                rate: "0/s".into(),
+            });
+        }
     }
 }

@@ -2,10 +2,10 @@
 //! chief goes on for longer than its lease, or with entries that only it has.
 
 use netsplit::Span;
-use netsplit_format::source::quoted;
 
 use super::{AWAY, Motif, Stage};
 use crate::generate::clocks;
+use crate::generate::plan::FaultEffect;
 
 const DULLING: &[&str] = &[
     "step_clock",
@@ -47,17 +47,14 @@ fn play(stage: &mut Stage) {
         match first {
             "step_clock" => {
                 let by = stage.beats(200, 600).min(most_step);
-                let (on, sign) = (quoted(&target), stage.rng.one(&["", "-", "-"]));
-                stage.write(
-                    at + later,
-                    dulled,
-                    &format!("step_clock = {{ on = {on}, by = \"{sign}{by}\" }}"),
-                );
-                stage.add((second, &target), at, lasts, "");
+                let by = format!("{}{by}", stage.rng.one(&["", "-", "-"]));
+                let step = FaultEffect::of(first).with("on", &target).with("by", by);
+                stage.plan.add(at + later, dulled, step);
+                stage.hit(second, &target, at, lasts);
             }
             _ => {
-                stage.add((first, &target), at, dulled, "");
-                stage.add((second, &target), at + later, lasts, "");
+                stage.hit(first, &target, at, dulled);
+                stage.hit(second, &target, at + later, lasts);
             }
         }
     }
