@@ -1,5 +1,5 @@
 # Every change: the checks, and every scenario on all of its seeds. Every night: a sweep of generated scenarios with new seeds,
-# all real servers, a build without the lock file, and a check that the reports are up to date.
+# the slow checks, all real servers, a build without the lock file, and a check that the reports are up to date.
 name: netsplit
 
 on:
@@ -14,7 +14,6 @@ permissions:
 
 jobs:
   checks:
-    if: github.event_name != 'schedule'
     runs-on: ubuntu-latest
     container:
       image: buildpack-deps:bookworm # .ci/systems runs the servers of Debian 12
@@ -31,7 +30,7 @@ jobs:
         with:
           components: clippy, rustfmt
       - uses: Swatinem/rust-cache@v2
-      - run: .ci/run
+      - run: .ci/run ${{ github.event_name == 'schedule' && '--all' || '' }}
 
   licenses-and-advisories:
     runs-on: ubuntu-latest

@@ -6,7 +6,7 @@ use std::process::{Command, Output};
 
 use walkdir::WalkDir;
 
-/// Folders of the crates from which the manual quotes Rust code. `.ci/run` builds them all.
+/// Folders of the crates from which the manual quotes Rust code. `.ci/run --all` builds them all.
 const EXAMPLES: [&str; 5] = [
     "sim/test",
     "sim/examples",

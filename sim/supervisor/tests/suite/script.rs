@@ -281,7 +281,7 @@ macro_rules! tests_of {
 }
 pub(crate) use tests_of;
 
-/// The seeds of random scripts: a third of them, unless `SEEDS` is set, as by `.ci/run`.
+/// The seeds of random scripts: a third of them, unless `SEEDS` is set, as by `.ci/run --all`.
 pub(crate) fn seeds(all: u64) -> std::ops::Range<u64> {
     0..std::env::var_os("SEEDS").map_or(all / 3, |_| all)
 }
