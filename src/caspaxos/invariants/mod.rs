@@ -390,4 +390,6 @@ fn no_own_promise(key: Key, ballot: Ballot) -> InvariantViolation {
         ballot.node
     );
     InvariantViolation::new("own_promise_precedes_proposal", evidence)
+        .about(ballot.node)
+        .about(key)
 }

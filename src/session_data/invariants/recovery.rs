@@ -44,10 +44,7 @@ fn closed_connections_are_forgotten(
     if let Some(gone) = connections.find(|one| !session.connections.clients.contains_key(one)) {
         let evidence =
             format!("{id} still has registrations of {gone}, but the connection is closed");
-        found.push(InvariantViolation::new(
-            "closed_connections_are_forgotten",
-            evidence,
-        ));
+        found.push(InvariantViolation::new("closed_connections_are_forgotten", evidence).about(id));
     }
     for (key, service) in session.subscriptions.services.iter() {
         let mut subscribers = service.subscribers.keys();
@@ -56,10 +53,9 @@ fn closed_connections_are_forgotten(
             let evidence = format!(
                 "{id} still has {gone} as a subscriber of {key}, but the connection is closed"
             );
-            found.push(InvariantViolation::new(
-                "closed_connections_are_forgotten",
-                evidence,
-            ));
+            found.push(
+                InvariantViolation::new("closed_connections_are_forgotten", evidence).about(id),
+            );
         }
     }
 }
@@ -76,7 +72,7 @@ fn tombstones_expire(
     {
         let age = now.since(oldest);
         let evidence = format!("{id} has a tombstone that is {age} old ({keep} allowed)");
-        found.push(InvariantViolation::new("tombstones_expire", evidence));
+        found.push(InvariantViolation::new("tombstones_expire", evidence).about(id));
     }
 }
 
@@ -94,7 +90,7 @@ fn digests_agree(
             let evidence = format!(
                 "{id} and {server} hold the same registrations of {slot}, but their digests are {held} and {stored}"
             );
-            found.push(InvariantViolation::new("digests_agree", evidence));
+            found.push(InvariantViolation::new("digests_agree", evidence).about([id, server]));
         }
     }
 }

@@ -114,7 +114,7 @@ impl SeenStateFile {
                 let evidence = format!(
                     "{id} has rewritten its state file {waits} ago, and that is not durable"
                 );
-                found.push(InvariantViolation::new("state_file_is_current", evidence));
+                found.push(InvariantViolation::new("state_file_is_current", evidence).about(id));
             }
             return;
         }
@@ -124,7 +124,7 @@ impl SeenStateFile {
             let evidence = format!(
                 "{id} has appended to its state file for {waits}, and no change is durable ({pending} pending)"
             );
-            found.push(InvariantViolation::new("state_file_is_current", evidence));
+            found.push(InvariantViolation::new("state_file_is_current", evidence).about(id));
             return;
         }
         let saved = last_changes(disk.records);
@@ -134,7 +134,7 @@ impl SeenStateFile {
             let evidence = format!(
                 "{id} holds pairs that its state file lacks, such as {first} ({missing} missing, only {pending} waiting for a flush)"
             );
-            found.push(InvariantViolation::new("state_file_is_current", evidence));
+            found.push(InvariantViolation::new("state_file_is_current", evidence).about(id));
         }
     }
 }
@@ -164,7 +164,7 @@ fn check_rewritten(
         let evidence = format!(
             "{id} holds {record}, which was in its state file, but is not in the rewritten one"
         );
-        found.push(InvariantViolation::new("state_file_is_current", evidence));
+        found.push(InvariantViolation::new("state_file_is_current", evidence).about(id));
     }
 }
 

@@ -64,6 +64,7 @@ impl Accusation {
         let last = accused
             .last_steps
             .first()
+            .filter(|_| !accused.is_arbitrary)
             .map(|it| steps.all[*it].node.clone());
         if !steps.is_of_programs {
             accusation.server =

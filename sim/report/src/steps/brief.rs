@@ -92,7 +92,7 @@ impl Brief {
         let mut details = bars(&mut rows, steps);
         if steps.is_of_programs {
             details += &account::text(&Accusation::of(run, steps), steps);
-        } else if let Some(last) = accused.last_steps.first() {
+        } else if let Some(last) = accused.last_steps.first().filter(|_| !accused.is_arbitrary) {
             let before = std::iter::successors(Some(*last), |it| steps.all[*it].previous);
             let before = before
                 .map(|it| &steps.all[it])

@@ -1,6 +1,6 @@
 //! The steps of the operations and servers that a violation is about.
 
-use netsplit::{Span, Violation};
+use netsplit::{Span, Violation, ViolationKind};
 use netsplit_testbed::world::RECOVERS;
 
 use super::Steps;
@@ -22,6 +22,8 @@ pub(super) struct Accused {
     pub(super) last_steps: Vec<usize>,
     /// Whether the evidence names a server.
     pub(super) is_named: bool,
+    /// Whether nothing points at a server, though the violation is about the state of some. Any one then stands for them.
+    pub(super) is_arbitrary: bool,
     /// Number of the steps up to the violation.
     pub(super) end: usize,
 }
@@ -63,11 +65,13 @@ impl Accused {
                 last_steps.push(step);
             }
         }
+        let is_arbitrary = last_steps.is_empty() && evidence.kind == ViolationKind::ReplicasDiffer;
         last_steps.extend(any.filter(|_| last_steps.is_empty()));
         Accused {
             operations,
             last_steps,
             is_named,
+            is_arbitrary,
             end,
         }
     }

@@ -273,7 +273,7 @@ impl Environment<'_> {
                 self.schedule_final_reads(nodes);
             }
             Ok(()) => {
-                nodes.check_recovered(self);
+                nodes.check_at_end(self, true);
                 self.clients.converged = self.clients.agreed.or(Some(since));
                 self.end_run(nodes);
             }
@@ -306,7 +306,7 @@ impl Environment<'_> {
 
     /// Ends a run whose servers have not converged in time. An invariant may know better what is wrong.
     fn fail_to_converge(&mut self, nodes: &mut dyn Processes, evidence: Counterexample) {
-        nodes.check_timed_out(self);
+        nodes.check_at_end(self, false);
         if self.violations.is_empty() {
             self.violate(RECOVERS, "convergence", evidence);
         }
@@ -353,7 +353,7 @@ impl Environment<'_> {
                 }
                 // A client that has ended its request at once may have another.
                 if is_idle(&self.clients) && !self.clients.has_ended {
-                    nodes.check_recovered(self);
+                    nodes.check_at_end(self, true);
                     self.clients.converged = self.clients.agreed;
                     self.end_run(nodes);
                 }

@@ -162,10 +162,8 @@ pub(crate) trait Processes {
     fn backlog(&self, env: &Environment) -> u64;
     /// See [`netsplit::Extras::choose_request`].
     fn clients_choose(&self) -> bool;
-    /// Checks the invariants that hold after recovery.
-    fn check_recovered(&mut self, env: &mut Environment);
-    /// Checks the invariants of a cluster that has not converged in time.
-    fn check_timed_out(&mut self, env: &mut Environment);
+    /// Checks the invariants of a cluster that has converged, or whose time for that is over.
+    fn check_at_end(&mut self, env: &mut Environment, has_converged: bool);
 }
 
 impl dyn Processes + '_ {

@@ -5,14 +5,11 @@
 use std::fmt::{Debug, Display};
 use std::hash::{Hash, Hasher};
 
-use netsplit::{
-    DiskError, Effect, FlushId, Input, Invariants, Kinds, Mode, NodeId, Size, StreamId, Time,
-};
+use netsplit::{DiskError, Effect, FlushId, Input, Kinds, Mode, NodeId, Size, StreamId, Time};
 use tracing::debug;
 
 use super::Nodes;
 use super::any_message::AnyMessage;
-use super::cluster_view::View;
 use super::node::OutwardEffect;
 use super::participant::Participant;
 use crate::faults::CrashPoint;
@@ -97,24 +94,6 @@ impl<M: Mode> Nodes<'_, M> {
         self.failed_writes += 1;
         self.step(env, slot, Input::Failed(error));
         self.failed_writes -= 1;
-    }
-
-    #[inline(never)]
-    fn check_invariants(&mut self, env: &mut Environment, slot: usize) {
-        let view = View {
-            scenario: self.scenario,
-            nodes: &self.all,
-            events: &self.events,
-            env,
-        };
-        let (id, found) = (env.ids[slot], &mut self.found_violations);
-        match env.setup.expect.ignores_invariants {
-            true => self.invariants.after_step_ready_made(&view, id, found),
-            false => self.invariants.after_step(&view, id, found),
-        }
-        if !self.found_violations.is_empty() {
-            self.report_violations(env, Some(id));
-        }
     }
 
     #[cold]

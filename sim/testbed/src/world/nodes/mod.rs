@@ -5,6 +5,7 @@ pub(super) mod any_message;
 mod cluster_view;
 mod dispatch;
 mod effects;
+mod invariants;
 pub(crate) mod meter;
 pub(super) mod node;
 mod participant;
@@ -16,8 +17,8 @@ mod views;
 mod watched;
 
 use netsplit::{
-    Effect, Input, InvariantViolation, Invariants, LossyQueue, MachineEvent, Mode, NodeId, Now,
-    Outbox, Outcome, Process, Time,
+    Effect, Input, InvariantViolation, LossyQueue, MachineEvent, Mode, NodeId, Now, Outbox,
+    Outcome, Process, Time,
 };
 
 use self::any_message::{AnyMessage, Boxes};
@@ -158,33 +159,6 @@ impl<M: Mode> Nodes<'_, M> {
                 None => (operation.request)(config, args),
             },
         )
-    }
-
-    /// Reports violated invariants. One that names no node is about the server that has just taken a step, if there is one.
-    #[cold]
-    pub(crate) fn report_violations(&mut self, env: &mut Environment, stepped: Option<NodeId>) {
-        let known = <M::Invariants as Invariants<M>>::NAMES;
-        for InvariantViolation {
-            invariant,
-            mut evidence,
-        } in std::mem::take(&mut self.found_violations)
-        {
-            // Real servers report a failure with the next step of any server.
-            if evidence.nodes.is_empty() && !M::EXTRAS.hosts_programs {
-                evidence.nodes.extend(stepped);
-            }
-            assert!(
-                known.contains(&invariant),
-                "`{invariant}` is not among `Invariants::NAMES`, {known:?}"
-            );
-            let expected = &self.scenario.expect.violated;
-            let is_named = expected.is_empty() || expected.contains(&invariant);
-            if !is_named && M::CONSEQUENCES.contains(&invariant) {
-                env.violate_too(invariant, evidence);
-            } else {
-                env.violate(invariant, "", evidence);
-            }
-        }
     }
 
     /// Ends an operation, so that its client can invoke the next.
@@ -500,30 +474,7 @@ impl<M: Mode> Processes for Nodes<'_, M> {
         M::backlog(&self.view(env))
     }
 
-    fn check_recovered(&mut self, env: &mut Environment) {
-        if env.setup.expect.ignores_invariants {
-            return;
-        }
-        let view = View {
-            scenario: self.scenario,
-            nodes: &self.all,
-            events: &self.events,
-            env,
-        };
-        self.invariants
-            .after_calm(&view, &mut self.found_violations);
-        self.report_violations(env, None);
-    }
-
-    fn check_timed_out(&mut self, env: &mut Environment) {
-        let view = View {
-            scenario: self.scenario,
-            nodes: &self.all,
-            events: &self.events,
-            env,
-        };
-        self.invariants
-            .after_timeout(&view, &mut self.found_violations);
-        self.report_violations(env, None);
+    fn check_at_end(&mut self, env: &mut Environment, has_converged: bool) {
+        self.check_invariants_at_end(env, has_converged);
     }
 }
