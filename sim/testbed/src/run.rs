@@ -32,6 +32,7 @@ use netsplit_checkers::unchecked::Requirement;
 use netsplit_checkers::usage::GuaranteeUsage;
 use serde::{Deserialize, Serialize};
 
+pub use self::judge::IDLE_CLIENTS;
 pub use self::majority::MajorityOutage;
 pub use self::measure::Measured;
 pub use self::options::{Measures, RunOptions};
@@ -48,9 +49,6 @@ use crate::quality::Service;
 use crate::world::event_pairs::EventPairs;
 use crate::world::{FaultRecord, Gauges, GracefulStops, StoppedProcess};
 pub use crate::world::{Observation, Observed, Progress, Stop};
-
-/// Why a run is unknown if its clients have completed nothing.
-pub const NO_OPERATION: &str = "no operation completed, so nothing was checked";
 
 /// Verdict on a run, or on all runs of a scenario. In tables it is `pass`, `UNKNOWN` or `FAIL`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]

@@ -2,7 +2,7 @@
 
 use netsplit_testbed::run::claims::{ClaimKind, Claims, Ledger, WORKLOAD};
 use netsplit_testbed::run::tested::{Scope, unit_of};
-use netsplit_testbed::run::{NO_OPERATION, Run, Verdict};
+use netsplit_testbed::run::{IDLE_CLIENTS, Run, Verdict};
 use netsplit_testbed::scenario::Setup;
 
 use crate::counted;
@@ -19,8 +19,9 @@ pub(super) struct Contribution {
 impl Contribution {
     pub(super) fn of(setup: &Setup, run: &Run, scope: Scope) -> Contribution {
         // A test without clients has a workload only in name.
-        let counts =
-            |reason: &&String| *reason != NO_OPERATION || !setup.expect.is_untested(WORKLOAD);
+        let counts = |reason: &&String| {
+            !IDLE_CLIENTS.contains(&reason.as_str()) || !setup.expect.is_untested(WORKLOAD)
+        };
         let reason = run.unknown.iter().skip(run.missed).find(counts);
         Contribution {
             claims: run.tested.claims(setup, scope),

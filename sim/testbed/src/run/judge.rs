@@ -5,7 +5,7 @@ use netsplit::{Mode, NodeId, Span, Time, Violation, counterexample};
 
 use super::tested::{self, GuaranteeCount, OperationCount, Tested};
 use super::waits::{Requests, fault_times};
-use super::{NO_OPERATION, Run, hints};
+use super::{Run, hints};
 use crate::panics;
 use crate::quality::Service;
 use crate::scenario::{Scenario, Setup};
@@ -16,6 +16,13 @@ use netsplit_checkers::profile::CheckedOperations;
 use netsplit_checkers::unchecked::Requirement;
 use netsplit_checkers::usage::GuaranteeUsage;
 use netsplit_checkers::{CheckerHistories, Circumstances, Declared, Findings, Ruling};
+
+const NO_OPERATION: &str = "no operation completed, so nothing was checked";
+const NO_GUARANTEE: &str =
+    "no guarantee was checked: no operation that a checker can judge completed";
+
+/// The reasons why a run is unknown if its clients have asked for nothing.
+pub const IDLE_CLIENTS: [&str; 2] = [NO_OPERATION, NO_GUARANTEE];
 
 /// What the checks need of a mode beyond its [`Setup`]. They are compiled once for all modes.
 struct ModeCode<'a> {
@@ -106,8 +113,7 @@ fn report(rulings: Vec<(&Declared, Ruling)>, has_checked_nothing: bool, result: 
         .partition(|(declared, _)| declared.is_custom());
     add(custom, result);
     if has_checked_nothing && result.violations.is_empty() {
-        let why = "no guarantee was checked: no operation that a checker can judge completed";
-        result.unknown.push(why.into());
+        result.unknown.push(NO_GUARANTEE.into());
     }
     add(others, result);
 }
