@@ -62,10 +62,7 @@ fn name((check, key): &Subject) -> String {
 }
 
 impl Statements {
-    /// Takes a report.
-    ///
-    /// # Errors
-    /// If it contradicts an earlier one.
+    /// Takes a report. Returns a violation if it contradicts an earlier one.
     pub fn add(
         &mut self,
         Statement {
@@ -76,7 +73,7 @@ impl Statements {
             server,
             life,
         }: Statement<'_>,
-    ) -> Result<(), InvariantViolation> {
+    ) -> Option<InvariantViolation> {
         let subject = (check.to_owned(), key);
         let violation = |invariant, before: String| {
             let text = format!(
@@ -92,9 +89,9 @@ impl Statements {
                 .or_insert((value.clone(), server))
             {
                 (first, by) if *first != value => {
-                    Err(violation(ONE_VALUE, format!("{by} has reported {first}")).about(*by))
+                    Some(violation(ONE_VALUE, format!("{by} has reported {first}")).about(*by))
                 }
-                _ => Ok(()),
+                _ => None,
             };
         }
         let before = self
@@ -104,17 +101,17 @@ impl Statements {
             .insert(server, (value.clone(), life, rule));
         match (rule, before) {
             (Rule::OneOwnValue, Some((before, ..))) if before != value => {
-                Err(violation(ONE_VALUE, format!("it has reported {before}")))
+                Some(violation(ONE_VALUE, format!("it has reported {before}")))
             }
             (Rule::NeverLess, Some((before, then, _)))
                 if then != life && value.parse::<i128>().ok() < before.parse().ok() =>
             {
-                Err(violation(
+                Some(violation(
                     NEVER_LESS,
                     format!("it had reported {before} before its restart"),
                 ))
             }
-            _ => Ok(()),
+            _ => None,
         }
     }
 
@@ -182,9 +179,7 @@ mod tests {
             server: NodeId::server(server),
             life,
         };
-        let found = reports
-            .iter()
-            .find_map(|it| statements.add(statement(it)).err());
+        let found = reports.iter().find_map(|it| statements.add(statement(it)));
         found.map(|it| it.invariant).or(statements
             .disagreement(&[1, 2].map(NodeId::server))
             .map(|_| AGREE))

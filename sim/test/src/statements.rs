@@ -72,6 +72,6 @@ impl Node {
             life,
         };
         let Reports(statements, violations) = &mut run.borrow_mut().reports;
-        violations.extend(statements.add(statement).err());
+        violations.extend(statements.add(statement));
     }
 }

@@ -21,7 +21,7 @@ pub(super) fn judge(
     scenario: &dyn Runnable,
     runs: &[Run],
     tested: &mut Tested,
-) -> Result<Claims, (u64, Violation)> {
+) -> Result<Claims, (u64, Box<Violation>)> {
     let (setup, mut suspended) = (scenario.setup(), Claims::default());
     tested.add_suspended_bounds(setup, &mut suspended);
     // Code that brings its own network takes the faults from the scenario.
@@ -38,7 +38,7 @@ pub(super) fn judge(
         };
         let mut run = scenario.start(seed, options).finish();
         if !run.violations.is_empty() {
-            return Err((seed, run.violations.swap_remove(0)));
+            return Err((seed, Box::new(run.violations.swap_remove(0))));
         }
         tested.add_guarantees_of(&run.tested);
     }

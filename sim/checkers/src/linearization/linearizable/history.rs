@@ -36,7 +36,7 @@ impl Calls<'_> {
 }
 
 /// A proof that the operations on a key are not linearizable, as text.
-pub(super) type KeyEvidence = Counterexample;
+pub(super) type KeyEvidence = Box<Counterexample>;
 
 /// Whether the operations on a key are linearizable.
 pub(super) type KeyResult = Result<(), KeyEvidence>;
@@ -246,11 +246,11 @@ impl KeyHistory {
                 continue;
             }
             let Some((kind, value, revision)) = interpret(call) else {
-                return Err(counterexample!(
+                return Err(Box::new(counterexample!(
                     WrongAnswer,
                     [call],
                     "{call} is not a valid response to the request"
-                ));
+                )));
             };
             let answered = call.response.is_some();
             let written = kind != Kind::Read || value.is_some();
@@ -506,7 +506,7 @@ impl KeyHistory {
         let calls = ops.iter().map(|&op| calls.get(self.ops[op as usize].call));
         let calls: Vec<Call> = calls.collect();
         let text = describe(&calls.iter().collect::<Vec<_>>());
-        Counterexample::new(ViolationKind::WrongAnswer, text).about(&calls[..])
+        Box::new(Counterexample::new(ViolationKind::WrongAnswer, text).about(&calls[..]))
     }
 
     /// The same if the first of the operations has observed a version that was already replaced.

@@ -138,7 +138,7 @@ pub fn check_calls(calls: Calls<'_>, budget: u64) -> Findings {
 fn combine(violations: Vec<KeyEvidence>) -> Findings {
     let more = violations.len().saturating_sub(MAX_SHOWN);
     let shown = violations.into_iter().take(MAX_SHOWN);
-    let mut findings = Findings::from_rules(shown.map(|violation| vec![violation]));
+    let mut findings = Findings::from_rules(shown.map(|violation| vec![*violation]));
     // A key can have more violations than the one that is shown, and earlier ones.
     findings.is_abridged = findings.is_violated();
     if more > 0 {

@@ -52,7 +52,7 @@ impl Server {
             server,
             life: run.starts.get(&server).copied().unwrap_or(0),
         };
-        if let Err(InvariantViolation {
+        if let Some(InvariantViolation {
             invariant,
             mut evidence,
         }) = run.statements.add(statement)
