@@ -305,9 +305,9 @@ pub mod modes {
 /// # }
 /// ```
 pub mod run {
+    pub use netsplit_testbed::journal::{Observation, Observed, Observer, observe};
     pub use netsplit_testbed::run::{
-        Measures, Observation, Observed, Progress, Run, RunOptions, Runnable, Simulation, Stop,
-        Summary, Verdict,
+        Measures, Progress, Run, RunOptions, Runnable, Simulation, Stop, Summary, Verdict,
     };
     pub use netsplit_testbed::world::runtime::Backend;
 }

@@ -20,7 +20,7 @@ const ENGINE: [&str; 5] = [
 const PACKAGES: &str = "format raw supervisor checkers histories workloads testbed program search report cli async test tokio madsim .";
 
 /// Modules of the testbed, from the bottom up.
-const LAYERS: &str = "debug_text name random panics load faults setup world performance scenario quality generate model_check run modes";
+const LAYERS: &str = "debug_text name random panics journal load faults setup world performance scenario quality generate model_check run modes";
 
 /// Lines of code below some paths, each with its file.
 fn lines(paths: &[&str]) -> Vec<(String, String)> {

@@ -1,10 +1,9 @@
 //! A run is a value: it can be stopped, varied, directed, observed and continued.
 
-use netsplit::{Span, Time};
+use netsplit::{NodeId, Span, Time};
 use netsplit_testbed::Source;
-use netsplit_testbed::run::{
-    Observation, Observed, Progress, Run, RunOptions, Runnable, Simulation, Stop, Verdict,
-};
+use netsplit_testbed::journal::{self, Observation, Observed, Observer};
+use netsplit_testbed::run::{Progress, Run, RunOptions, Runnable, Simulation, Stop, Verdict};
 use netsplit_testbed::world::director::Order;
 use netsplit_testbed::world::runtime::Backend;
 
@@ -24,15 +23,63 @@ fn millis(millis: u64) -> Time {
     Time::ZERO + Span::millis(millis)
 }
 
+/// What these tests keep of an observation.
+#[derive(Clone, Copy, PartialEq, Debug)]
+enum What {
+    Sent(journal::MessageId),
+    Received(journal::MessageId),
+    Event(usize),
+    Role(Option<usize>),
+    Fault(usize, bool),
+}
+
+#[derive(PartialEq, Debug)]
+struct Seen {
+    step: u64,
+    at: Time,
+    node: Option<NodeId>,
+    what: What,
+}
+
+#[derive(Default)]
+struct Collector {
+    step: u64,
+    seen: Vec<Seen>,
+}
+
+impl Observer for Collector {
+    fn observe(&mut self, observation: &Observation<'_>) {
+        let what = match observation.what {
+            Observed::Step(number) => return self.step = number,
+            Observed::Send { message, .. } => What::Sent(message.id),
+            Observed::Arrival {
+                message,
+                loss: None,
+            } => What::Received(message.id),
+            Observed::Event(kind) => What::Event(kind),
+            Observed::Role { role, .. } => What::Role(role),
+            Observed::FaultPart { fault, is_on } => What::Fault(fault, is_on),
+            _ => return,
+        };
+        let (step, at, node) = (self.step, observation.at, observation.node);
+        self.seen.push(Seen {
+            step,
+            at,
+            node,
+            what,
+        });
+    }
+}
+
 /// A run to which `act` does something, and its observations.
-fn observed(backend: Backend, act: impl FnOnce(&mut dyn Simulation)) -> (Run, Vec<Observation>) {
-    let (scenario, mut seen) = (raft(), Vec::new());
-    let mut observer = |observation| seen.push(observation);
-    let mut options = RunOptions::on(backend);
-    options.observer = Some(&mut observer);
-    let mut simulation = scenario.start(0, options);
-    act(&mut *simulation);
-    (simulation.finish(), seen)
+fn observed(backend: Backend, act: impl FnOnce(&mut dyn Simulation)) -> (Run, Vec<Seen>) {
+    let scenario = raft();
+    let (run, collector) = journal::observe(Collector::default(), || {
+        let mut simulation = scenario.start(0, RunOptions::on(backend));
+        act(&mut *simulation);
+        simulation.finish()
+    });
+    (run, collector.seen)
 }
 
 #[test]
@@ -81,6 +128,39 @@ fn vary_keeps_the_steps_before_it_and_changes_later_ones() {
 }
 
 #[test]
+fn each_arrival_has_the_id_of_one_earlier_send() {
+    for backend in [Backend::Default, Backend::Madsim] {
+        if raft().refuses(backend).is_some() {
+            continue;
+        }
+        let mut under_way = std::collections::BTreeSet::new();
+        for seen in observed(backend, |_| {}).1 {
+            match seen.what {
+                What::Sent(id) => assert!(under_way.insert(id), "{seen:?}"),
+                What::Received(id) => assert!(under_way.remove(&id), "{seen:?}"),
+                _ => {}
+            }
+        }
+    }
+}
+
+#[test]
+fn observer_of_a_stopped_run_gets_only_the_later_steps() {
+    let (scenario, whole) = (raft(), observed(Backend::Default, |_| {}));
+    let mut simulation = scenario.start(0, RunOptions::default());
+    simulation.advance(Stop::Step(200));
+    let (run, later) = journal::observe(Collector::default(), || simulation.finish());
+    assert_eq!(run.digest, whole.0.digest);
+    let is_late_send = |seen: &&Seen| seen.step > 200 && matches!(seen.what, What::Sent(_));
+    let expected = Vec::from_iter(whole.1.iter().filter(is_late_send));
+    assert!(!expected.is_empty() && later.seen.iter().all(|seen| seen.step > 200));
+    assert_eq!(
+        Vec::from_iter(later.seen.iter().filter(is_late_send)),
+        expected
+    );
+}
+
+#[test]
 fn later_faults_can_be_dropped() {
     let (run, _) = observed(Backend::Default, |simulation| {
         simulation.advance(Stop::Time(millis(900)));
@@ -93,22 +173,18 @@ fn later_faults_can_be_dropped() {
 fn observer_gets_messages_events_roles_and_faults_and_changes_nothing() {
     let (scenario, (run, seen)) = (raft(), observed(Backend::Default, |_| {}));
     assert_eq!(run.digest, scenario.run(0, Backend::Default).digest);
-    let count =
-        |is: &dyn Fn(Observed) -> bool| seen.iter().filter(|seen| is(seen.what)).count() as u64;
-    assert_eq!(
-        count(&|what| matches!(what, Observed::Sent { .. })),
-        run.messages
-    );
-    assert!((1..run.messages).contains(&count(&|what| matches!(what, Observed::Received { .. }))));
-    assert!(count(&|what| matches!(what, Observed::Event { .. })) > 0);
+    let count = |is: &dyn Fn(What) -> bool| seen.iter().filter(|seen| is(seen.what)).count() as u64;
+    assert_eq!(count(&|what| matches!(what, What::Sent(_))), run.messages);
+    assert!((1..run.messages).contains(&count(&|what| matches!(what, What::Received(_)))));
+    assert!(count(&|what| matches!(what, What::Event(_))) > 0);
     let leader = scenario
         .setup()
         .roles
         .iter()
         .position(|role| *role == "leader");
-    assert!(count(&|what| matches!(what, Observed::Role { role, .. } if role == leader)) >= 2);
+    assert!(count(&|what| what == What::Role(leader)) >= 2);
     let faults = seen.iter().filter_map(|seen| match seen.what {
-        Observed::Fault { fault: 0, is_on } => Some((seen.at, is_on)),
+        What::Fault(0, is_on) => Some((seen.at, is_on)),
         _ => None,
     });
     assert_eq!(

@@ -1,8 +1,8 @@
 //! The streams of a program: lines from stdout, and the log on stderr.
 
 use netsplit::NodeId;
+use netsplit_testbed::journal::{self, Detail, Level, Observed};
 use netsplit_testbed::world::current_step;
-use tracing::{Level, debug, enabled, trace};
 
 use crate::text::printable;
 
@@ -70,11 +70,10 @@ impl Log {
         if self.end.len() > 2 * KEPT_BYTES {
             self.end.drain(..self.end.len() - KEPT_BYTES);
         }
-        if enabled!(target: "note", Level::DEBUG)
-            && let Some((at, node)) = current_step::get()
-        {
+        if journal::wants(Detail::Programs) && current_step::get().is_some() {
             for line in each_line(&self.traced.complete(output)) {
-                debug!(target: "note", %at, %node, log = true, "{}: {}", self.name, printable(line, LINE_WIDTH));
+                let line = printable(line, LINE_WIDTH);
+                current_step::record(Observed::Log, format_args!("{}: {line}", self.name));
             }
         }
     }
@@ -94,18 +93,13 @@ impl Log {
 
 /// Traces a message between a node and one who is no node of the world.
 pub(crate) fn trace_exchange(text: std::fmt::Arguments<'_>) {
-    if enabled!(target: "note", Level::TRACE)
-        && let Some((at, node)) = current_step::get()
-    {
-        trace!(target: "note", %at, %node, "{text}");
-    }
+    current_step::record(Observed::Note(Level::TRACE), text);
 }
 
 /// Tells a report the bytes that a client has sent or received.
 pub(crate) fn trace_bytes(is_sent: bool, peer: NodeId, bytes: &[u8]) {
-    if enabled!(target: "bytes", Level::TRACE)
-        && let Some((_, node)) = current_step::get().filter(|it| it.1.is_client())
-    {
+    let is_client = current_step::get().is_some_and(|(_, node)| node.is_client());
+    if is_client && journal::wants(Detail::Programs) {
         let rest = if bytes.len() > TRACED_BYTES {
             "..."
         } else {
@@ -113,24 +107,19 @@ pub(crate) fn trace_bytes(is_sent: bool, peer: NodeId, bytes: &[u8]) {
         };
         let shown = bytes[..bytes.len().min(TRACED_BYTES)].escape_ascii();
         let text = shown.to_string().replace("\\\"", "\"");
-        trace!(target: "bytes", %node, %peer, is_sent, "{text}{rest}");
+        let what = Observed::Bytes { peer, is_sent };
+        current_step::record(what, format_args!("{text}{rest}"));
     }
 }
 
 /// Traces what a node does, beside the lines of its log.
 pub(crate) fn trace_note(text: std::fmt::Arguments<'_>) {
-    if let Some((at, node)) = current_step::get() {
-        debug!(target: "note", %at, %node, "{text}");
-    }
+    current_step::record(Observed::Note(Level::DEBUG), text);
 }
 
 /// Traces what happens to the files of a node.
 pub(crate) fn trace_disk(text: std::fmt::Arguments<'_>) {
-    if enabled!(target: "world", Level::TRACE)
-        && let Some((at, node)) = current_step::get()
-    {
-        trace!(target: "world", %at, %node, part = "disk", "{text}");
-    }
+    current_step::record(Observed::Disk(Level::TRACE), text);
 }
 
 #[cfg(test)]

@@ -3,34 +3,10 @@
 //! Most of them name the key. The others follow from earlier events: those of a client that waits for the response to a request
 //! for the key, and the flushes or the crash of a node that has written it. Crashes, restarts and changes of role belong to every key.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-/// An event of a node, with the fields that tell what happened.
-#[derive(Clone, Copy, Default, Debug)]
-pub(super) struct TraceEvent<'a> {
-    pub(super) node: &'a str,
-    /// Other end of a message.
-    pub(super) peer: &'a str,
-    pub(super) text: &'a str,
-    pub(super) kind: Kind,
-}
-
-/// Kinds of events that matter here.
-#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
-pub(super) enum Kind {
-    #[default]
-    Other,
-    /// A client invokes an operation.
-    Invoke,
-    /// An operation ends.
-    Response,
-    Write,
-    /// A flush ends, and this number of writes is still not flushed.
-    Flush(u64),
-    Crash,
-    /// A process starts, or changes its role.
-    Upheaval,
-}
+use netsplit::NodeId;
+use netsplit_testbed::journal::Observed;
 
 /// State of the selection.
 #[derive(Debug)]
@@ -39,11 +15,9 @@ pub(super) struct KeyFilter {
     /// The key as timers print it: `Key(7)`.
     debug_form: Option<String>,
     /// Clients that wait for the response to a request for the key.
-    waiting: BTreeSet<String>,
+    waiting: BTreeSet<NodeId>,
     /// Nodes with a write of the key that is not flushed.
-    unflushed: BTreeSet<String>,
-    /// The last role of each node; empty while it is down.
-    roles: BTreeMap<String, String>,
+    unflushed: BTreeSet<NodeId>,
 }
 
 impl KeyFilter {
@@ -54,45 +28,39 @@ impl KeyFilter {
             debug_form: key.strip_prefix('k').map(|number| format!("Key({number})")),
             waiting: BTreeSet::new(),
             unflushed: BTreeSet::new(),
-            roles: BTreeMap::new(),
         }
     }
 
-    /// Whether a node that is up had another role after its last step.
-    pub(super) fn has_new_role(&mut self, node: &str, role: &str) -> bool {
-        let before = self.roles.insert(node.to_owned(), role.to_owned());
-        !role.is_empty() && before.is_some_and(|it| !it.is_empty() && it != role)
-    }
-
-    /// Whether an event belongs to the key. The filter needs all events, in order.
-    pub(super) fn accepts(&mut self, event: &TraceEvent<'_>) -> bool {
-        let TraceEvent {
-            node,
-            peer,
-            text,
-            kind,
-        } = *event;
+    /// Whether what happens at a node belongs to the key. The filter needs all lines, in order.
+    pub(super) fn accepts(&mut self, node: NodeId, what: &Observed<'_>, text: &str) -> bool {
+        use Observed::*;
         let names_key = words(text).any(|word| word == self.key)
             || self.debug_form.as_ref().is_some_and(|it| text.contains(it));
-        match kind {
-            Kind::Invoke if names_key => _ = self.waiting.insert(node.to_owned()),
-            Kind::Invoke => _ = self.waiting.remove(node),
-            Kind::Write if names_key => _ = self.unflushed.insert(node.to_owned()),
+        match what {
+            Invocation(..) if names_key => _ = self.waiting.insert(node),
+            Invocation(..) => _ = self.waiting.remove(&node),
+            Write | FileChange { .. } | Rename { .. } if names_key => {
+                self.unflushed.insert(node);
+            }
             _ => {}
         }
         // A message can carry entries of other clients, so only its ends count. Other events name the client that they are about.
-        let is_waiting = |name: &str| self.waiting.contains(name);
-        let accepted = names_key
-            || is_waiting(node)
-            || is_waiting(peer)
-            || peer.is_empty() && words(text).any(is_waiting)
-            || matches!(kind, Kind::Flush(_)) && self.unflushed.contains(node)
-            || matches!(kind, Kind::Crash | Kind::Upheaval);
-        if matches!(kind, Kind::Crash | Kind::Response) {
-            self.waiting.remove(node);
+        let names_client = |client: &NodeId| {
+            let name = client.to_string();
+            words(text).any(|word| word == name)
+        };
+        let is_related = match what {
+            Send { message, .. } | Arrival { message, .. } => self.waiting.contains(&message.peer),
+            Crash | Start | Role { .. } => true,
+            FlushEnd { .. } if self.unflushed.contains(&node) => true,
+            _ => self.waiting.iter().any(names_client),
+        };
+        let accepted = names_key || is_related || self.waiting.contains(&node);
+        if matches!(what, Crash | Completion(..)) {
+            self.waiting.remove(&node);
         }
-        if matches!(kind, Kind::Crash | Kind::Flush(0)) {
-            self.unflushed.remove(node);
+        if matches!(what, Crash | FlushEnd { unflushed: 0, .. }) {
+            self.unflushed.remove(&node);
         }
         accepted
     }
@@ -104,50 +72,60 @@ fn words(text: &str) -> impl Iterator<Item = &str> {
 
 #[cfg(test)]
 mod tests {
+    use netsplit::OpId;
+    use netsplit_testbed::journal::Observed::{Crash, Start, Timer, Write};
+    use netsplit_testbed::journal::{Fate, Level, Message, MessageId};
+
     use super::*;
 
+    const INVOCATION: Observed<'_> = Observed::Invocation(OpId(4), &"");
+    const COMPLETION: Observed<'_> = Observed::Completion(OpId(4), &"");
+    const OTHER: Observed<'_> = Observed::Other(Level::DEBUG);
+
+    fn node(name: &str) -> NodeId {
+        name.parse().unwrap()
+    }
+
+    fn send(to: &str) -> Observed<'static> {
+        let (id, peer, content) = (MessageId::default(), node(to), &"");
+        Observed::Send {
+            message: Message { id, peer, content },
+            kind: "",
+            fate: Fate::OnStream,
+        }
+    }
+
+    fn flush_end(unflushed: usize) -> Observed<'static> {
+        let level = Level::TRACE;
+        Observed::FlushEnd { unflushed, level }
+    }
+
     /// Texts of the events that belong to k7.
-    fn accepted<'a>(events: &[(&'a str, &'a str, Kind, &'a str)]) -> Vec<&'a str> {
+    fn accepted<'a>(events: &[(&str, Observed<'_>, &'a str)]) -> Vec<&'a str> {
         let mut filter = KeyFilter::of("k7");
-        let mut accepts = |(node, peer, kind, text): &(&str, &str, Kind, &str)| {
-            filter.accepts(&TraceEvent {
-                node,
-                peer,
-                text,
-                kind: *kind,
-            })
-        };
-        let events = events.iter().filter(|event| accepts(event));
+        let events = events.iter();
+        let events = events.filter(|(name, what, text)| filter.accepts(node(name), what, text));
         events.map(|(.., text)| *text).collect()
     }
 
     #[test]
     fn key_filter_follows_client_until_response_or_crash() {
-        let request = ("c1", "", Kind::Invoke, "invokes #4: put k7=v1");
+        let request = || ("c1", INVOCATION, "invokes #4: put k7=v1");
         let followed = [
-            request,
-            ("n1", "", Kind::Other, "redirects c1"),
-            (
-                "n1",
-                "c1",
-                Kind::Other,
-                "-> c1: redirect 3, no leader known",
-            ),
-            ("c1", "", Kind::Other, "fires Retry"),
-            ("c1", "", Kind::Response, "completes #4: written @9"),
+            request(),
+            ("n1", OTHER, "redirects c1"),
+            ("n1", send("c1"), "-> c1: redirect 3, no leader known"),
+            ("c1", Timer, "fires Retry"),
+            ("c1", COMPLETION, "completes #4: written @9"),
         ];
         assert_eq!(accepted(&followed).len(), followed.len());
-        for end in [Kind::Response, Kind::Crash] {
-            let events = [
-                request,
-                ("c1", "", end, "end"),
-                ("c1", "", Kind::Other, "starts"),
-            ];
+        for end in [COMPLETION, Crash] {
+            let events = [request(), ("c1", end, "end"), ("c1", OTHER, "starts")];
             assert_eq!(accepted(&events), ["invokes #4: put k7=v1", "end"]);
         }
         let other = [
-            ("c1", "", Kind::Invoke, "invokes #4: get k70"),
-            ("n1", "c1", Kind::Other, "-> c1: found"),
+            ("c1", INVOCATION, "invokes #4: get k70"),
+            ("n1", send("c1"), "-> c1: found"),
         ];
         assert_eq!(accepted(&other), [""; 0]);
     }
@@ -155,12 +133,12 @@ mod tests {
     #[test]
     fn key_filter_follows_write_until_nothing_is_unflushed() {
         let events = [
-            ("n1", "", Kind::Flush(0), "a"),
-            ("n1", "", Kind::Write, "writes c1/1 put k7=v1"),
-            ("n2", "", Kind::Flush(1), "b"),
-            ("n1", "", Kind::Flush(1), "c"),
-            ("n1", "", Kind::Flush(0), "d"),
-            ("n1", "", Kind::Flush(0), "e"),
+            ("n1", flush_end(0), "a"),
+            ("n1", Write, "writes c1/1 put k7=v1"),
+            ("n2", flush_end(1), "b"),
+            ("n1", flush_end(1), "c"),
+            ("n1", flush_end(0), "d"),
+            ("n1", flush_end(0), "e"),
         ];
         assert_eq!(accepted(&events), ["writes c1/1 put k7=v1", "c", "d"]);
     }
@@ -168,11 +146,11 @@ mod tests {
     #[test]
     fn key_filter_keeps_timers_crashes_and_restarts() {
         let events = [
-            ("n1", "", Kind::Other, "fires Fetch(Key(7))"),
-            ("n1", "", Kind::Other, "fires Fetch(Key(70))"),
-            ("n1", "", Kind::Write, "writes k7"),
-            ("n1", "", Kind::Crash, "a"),
-            ("n2", "", Kind::Upheaval, "b"),
+            ("n1", Timer, "fires Fetch(Key(7))"),
+            ("n1", Timer, "fires Fetch(Key(70))"),
+            ("n1", Write, "writes k7"),
+            ("n1", Crash, "a"),
+            ("n2", Start, "b"),
         ];
         assert_eq!(
             accepted(&events),
@@ -183,9 +161,9 @@ mod tests {
     #[test]
     fn key_filter_ignores_other_clients_in_messages() {
         let events = [
-            ("c1", "", Kind::Invoke, "invokes #4: get k7"),
-            ("n1", "n2", Kind::Other, "-> n2: append c1/2 put k8=v1"),
-            ("n1", "n2", Kind::Other, "-> n2: append c3/2 put k7=v2"),
+            ("c1", INVOCATION, "invokes #4: get k7"),
+            ("n1", send("n2"), "-> n2: append c1/2 put k8=v1"),
+            ("n1", send("n2"), "-> n2: append c3/2 put k7=v2"),
         ];
         assert_eq!(
             accepted(&events),

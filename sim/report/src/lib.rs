@@ -8,7 +8,6 @@ pub mod ci;
 pub mod convictions;
 pub mod editor_schema;
 pub mod escapes;
-pub mod fields;
 pub mod fresh_thread;
 pub mod history;
 mod key_filter;

@@ -249,15 +249,15 @@ fn told(run: &Run, trace: &[Entry]) -> String {
     }
     let rank = |entry: &Entry| -> Option<u8> {
         if let Some(operation) = entry.operation {
-            let name = format!("#{operation}");
+            let name = operation.to_string();
             return named.contains(name.as_str()).then_some(0);
         }
         let is_rare = frequency
             .get(&kind(entry))
             .is_some_and(|times| *times <= RARE);
-        match entry.node.as_str() {
+        match entry.node {
             _ if entry.is_fault => Some(1),
-            node if named.contains(node) && is_rare => Some(2),
+            Some(node) if is_rare && named.contains(&*node.to_string()) => Some(2),
             _ if is_rare => Some(3),
             _ => None,
         }
@@ -266,7 +266,7 @@ fn told(run: &Run, trace: &[Entry]) -> String {
     let last = trace.iter().rposition(|entry| rank(entry) == Some(0));
     let end = last.map(|index| index + 1);
     let is_over = |entry: &Entry| {
-        entry.is_violation || first.is_some_and(|violation| entry.time() > Some(violation.at))
+        entry.is_violation || first.is_some_and(|violation| entry.at > Some(violation.at))
     };
     let end = end.or_else(|| trace.iter().position(is_over));
     let mut chosen: Vec<(u8, usize)> = (0..end.unwrap_or(trace.len()))

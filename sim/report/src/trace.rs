@@ -1,46 +1,35 @@
 //! The trace of a run as text: every event of the world and of the processes, one a line.
 //!
-//! They are `tracing` events with the virtual time and the node as fields, and cost nothing without a subscriber. The target
-//! of the world's events is `world`, that of the processes' events `note`; in directives the name of the mode stands for the
-//! latter. Directives can also select the events of the code under test, by the name of its crate.
+//! The lines are those of the [`journal`], and are selected by directives as `tracing` writes them. The target of the world's
+//! lines is `world`, that of the processes' lines `note`; in directives the name of the mode stands for the latter. Directives
+//! can also select the `tracing` events of the code under test, by the name of its crate.
 
 use std::fmt::{self, Write as _};
 use std::fs::File;
 use std::io::{self, BufWriter, Write};
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, LazyLock, Mutex, PoisonError};
+use std::sync::{LazyLock, Mutex, PoisonError};
 
-use netsplit::{Span, Time};
+use netsplit::{NodeId, OpId, Time};
+use netsplit_testbed::journal::{self, Detail, Fate, Loss, Observation, Observed, Observer};
 use netsplit_testbed::world::current_step;
-use netsplit_testbed::world::probe::{SOURCE, STATE, STEP};
-use tracing::field::{Field, Visit};
+use tracing::field::Field;
 use tracing::level_filters::LevelFilter;
 use tracing::span::{Attributes, Id, Record};
 use tracing::subscriber::Interest;
 use tracing::{Dispatch, Event, Level, Metadata, Subscriber};
 use tracing_subscriber::Layer;
-use tracing_subscriber::filter::{Targets, filter_fn};
+use tracing_subscriber::filter::Targets;
 use tracing_subscriber::layer::{Context, SubscriberExt};
 use tracing_subscriber::registry::Registry;
 
 use super::TimeRange;
-use super::fields;
-use super::key_filter::{KeyFilter, Kind, TraceEvent};
+use super::key_filter::KeyFilter;
 
 /// Environment variable that selects events.
 pub const VARIABLE: &str = "NETSPLIT_LOG";
 
-/// Target of the events that report the state of a process.
-pub(super) const NODE_STATE: &str = "node_state";
-
-/// Target of the events that announce a message which leaves a clog.
-pub(super) const CLOG: &str = "clog";
-
 /// Target without events. The messages of real servers show all their bytes if it is enabled.
-pub(super) const PAYLOAD: &str = "payload";
-
-/// Target of the bytes that the clients of real servers send and receive. Only a recording of steps wants them.
-pub(super) const BYTES: &str = "bytes";
+const PAYLOAD: &str = "payload";
 
 /// Target of the system calls of supervised programs. They cost time to decode, so only directives select them.
 const SYSCALL: &str = "syscall";
@@ -57,6 +46,8 @@ pub struct TraceFilter {
     /// Only events about this key, and those that affect all nodes: requests for the key and all that their clients do until
     /// the response, messages that name it, and flushes of its writes. Crashes, restarts and changes of role stay too.
     pub key: Option<String>,
+    /// Whether the first line of each step has the number of the step.
+    pub shows_steps: bool,
 }
 
 impl TraceFilter {
@@ -88,6 +79,7 @@ impl TraceFilter {
             range: TimeRange::default(),
             node: None,
             key: None,
+            shows_steps: false,
         }
     }
 
@@ -161,32 +153,37 @@ impl Subscriber for Standby {
 }
 
 /// An event of a trace; printed as a line.
-#[derive(Clone, Default, Debug)]
+#[derive(Clone, Debug)]
 pub struct Entry {
-    at: String,
-    /// Node; empty for events that affect all.
-    pub node: String,
+    /// Time as it is printed; none for an event that a guest logs without one.
+    pub(super) at: Option<Time>,
+    /// Node; none for events that affect all.
+    pub node: Option<NodeId>,
     /// Text.
     pub message: String,
     /// Operation that begins or ends.
-    pub operation: Option<u64>,
+    pub operation: Option<OpId>,
     /// Whether a fault begins or ends.
     pub is_fault: bool,
     /// Whether it is the violation that ends the run.
     pub is_violation: bool,
 }
 
-impl Entry {
-    /// Time as it is printed; none for an event that a guest logs without one.
-    pub(super) fn time(&self) -> Option<Time> {
-        self.at.parse().ok().map(|at: Span| Time::ZERO + at)
+impl fmt::Display for Entry {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (at, node) = (text_of(self.at), text_of(self.node));
+        write!(f, "{at:>12}  {node:<4} {}", self.message)
     }
 }
 
-impl fmt::Display for Entry {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:>12}  {:<4} {}", self.at, self.node, self.message)
-    }
+/// The text of a time or a node; empty if there is none.
+pub(super) fn text_of(value: Option<impl ToString>) -> String {
+    value.map_or_else(String::new, |value| value.to_string())
+}
+
+/// A time as it is printed, in whole microseconds. A time that the user copies from a line then selects that line.
+pub(super) fn as_printed(at: Time) -> Time {
+    Time::from_nanos(at.as_nanos() / 1000 * 1000)
 }
 
 /// Writes the trace of `work` on this thread.
@@ -204,276 +201,216 @@ pub fn write<R>(
     mut into: impl Write + Send + 'static,
     work: impl FnOnce() -> R,
 ) -> (R, bool) {
-    let names_key = Arc::new(AtomicBool::new(false));
-    let (seen, key) = (Arc::clone(&names_key), filter.key.clone());
-    let write = move |entry: Entry| {
+    let key = filter.key.clone();
+    let write = move |names_key: &mut bool, entry: Entry| {
         let mut words = entry.message.split(|c: char| !c.is_alphanumeric());
-        seen.fetch_or(
-            words.any(|it| Some(it) == key.as_deref()),
-            Ordering::Relaxed,
-        );
+        *names_key |= words.any(|word| Some(word) == key.as_deref());
         // The reader may have closed the pipe, as `head` does; the run goes on.
         let _ = writeln!(into, "{entry}");
     };
-    let result = each(filter, write, work);
-    (result, names_key.load(Ordering::Relaxed))
+    fold(filter, false, write, work)
 }
 
 /// Writes the trace of `work` on this thread into a file, and returns the first error.
 pub fn save(filter: TraceFilter, file: File, work: impl FnOnce()) -> io::Result<()> {
-    let state = Arc::new(Mutex::new((BufWriter::new(file), Ok(()))));
-    let shared = Arc::clone(&state);
-    let write = move |entry: Entry| {
-        let (file, result) = &mut *shared.lock().unwrap_or_else(PoisonError::into_inner);
-        if result.is_ok() {
-            *result = writeln!(file, "{entry}");
+    let write = |file: &mut io::Result<BufWriter<File>>, entry: Entry| {
+        if let Ok(writer) = file
+            && let Err(error) = writeln!(writer, "{entry}")
+        {
+            *file = Err(error);
         }
     };
-    each(filter, write, work);
-    let (file, result) = &mut *state.lock().unwrap_or_else(PoisonError::into_inner);
-    std::mem::replace(result, Ok(())).and_then(|()| file.flush())
+    let ((), file) = fold(filter, Ok(BufWriter::new(file)), write, work);
+    file?.flush()
 }
 
 /// Returns the events of `work` on this thread.
 pub fn entries<R>(filter: TraceFilter, work: impl FnOnce() -> R) -> (R, Vec<Entry>) {
-    let all = Arc::new(Mutex::new(Vec::new()));
-    let into = Arc::clone(&all);
-    let keep = move |entry| {
-        into.lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .push(entry)
-    };
-    let result = each(filter, keep, work);
-    let mut all = all.lock().unwrap_or_else(PoisonError::into_inner);
-    (result, std::mem::take(&mut all))
-}
-
-/// Hands the events of `work` on this thread to `take`.
-fn each<R>(
-    filter: TraceFilter,
-    take: impl FnMut(Entry) + Send + 'static,
-    work: impl FnOnce() -> R,
-) -> R {
-    // The filter for a key needs all events of the world, also those that are not shown.
-    let for_key = filter.key.as_ref().map(|_| ("world", LevelFilter::TRACE));
-    let targets = filter.targets.clone().with_targets(for_key);
-    // These events are for the timeline only.
-    let targets = targets.with_targets([NODE_STATE, CLOG].map(|target| (target, LevelFilter::OFF)));
-    // A run has these only if a probe asks for them.
-    let targets =
-        targets.with_targets([STEP, SOURCE, STATE].map(|target| (target, LevelFilter::TRACE)));
-    let roles = filter
-        .key
-        .as_ref()
-        .map(|_| (NODE_STATE, LevelFilter::TRACE));
-    let targets = targets.with_targets(roles);
-    let of_key = filter.key.as_deref().map(KeyFilter::of);
-    let layer = Entries {
-        filter,
-        into: Mutex::new((Box::new(take), of_key)),
-        pending: Mutex::default(),
-    };
-    // `enabled!` does not ask the filter of a single layer.
-    let is_off = |target: &&str| !targets.would_enable(target, &Level::TRACE);
-    let off = Vec::from_iter([PAYLOAD, SYSCALL].into_iter().filter(is_off));
-    let gate = filter_fn(move |it| it.target() != BYTES && !off.contains(&it.target()));
-    subscribe(layer.with_filter(targets).and_then(gate), work)
-}
-
-/// Sends the events of `work` on this thread to a layer, but for system calls.
-pub fn with_layer<R>(layer: impl Layer<Registry> + Send + Sync, work: impl FnOnce() -> R) -> R {
-    subscribe(layer.and_then(filter_fn(|it| it.target() != SYSCALL)), work)
-}
-
-fn subscribe<R>(layer: impl Layer<Registry> + Send + Sync, work: impl FnOnce() -> R) -> R {
-    let _alone = SUBSCRIBER_LOCK
-        .lock()
-        .unwrap_or_else(PoisonError::into_inner);
-    LazyLock::force(&STANDBY);
-    tracing::subscriber::with_default(Registry::default().with(layer), work)
+    fold(filter, Vec::new(), Vec::push, work)
 }
 
 /// Returns the trace of `work` on this thread as text.
 pub fn text<R>(filter: TraceFilter, work: impl FnOnce() -> R) -> (R, String) {
-    let (result, entries) = entries(filter, work);
-    (
-        result,
-        entries.iter().map(|entry| format!("{entry}\n")).collect(),
-    )
+    let write = |text: &mut String, entry: Entry| _ = writeln!(text, "{entry}");
+    fold(filter, String::new(), write, work)
 }
 
-type Take = Box<dyn FnMut(Entry) + Send>;
-
-/// Layer that selects events.
-struct Entries {
+/// Lets `add` add each event of `work` on this thread to an output.
+fn fold<T: Send + 'static, R>(
     filter: TraceFilter,
-    /// Receiver, and the filter for a key.
-    into: Mutex<(Take, Option<KeyFilter>)>,
-    pending: Mutex<Pending>,
+    output: T,
+    add: impl FnMut(&mut T, Entry) + Send + 'static,
+    work: impl FnOnce() -> R,
+) -> (R, T) {
+    let _alone = SUBSCRIBER_LOCK
+        .lock()
+        .unwrap_or_else(PoisonError::into_inner);
+    LazyLock::force(&STANDBY);
+    let subscriber = Registry::default().with(filter.targets.clone()).with(Logs);
+    let selection = Selection {
+        of_key: filter.key.as_deref().map(KeyFilter::of),
+        filter,
+        step: None,
+        source: None,
+    };
+    let tracer = Tracer {
+        selection,
+        output,
+        add,
+    };
+    let work = || tracing::subscriber::with_default(subscriber, work);
+    let (result, tracer) = journal::observe(tracer, work);
+    (result, tracer.output)
 }
 
-/// What events of a probe have said about the next line.
-#[derive(Default)]
-struct Pending {
-    /// The step that it begins.
+/// Lets an observer read the journal of `work`, which repeats a run. The code under test does not write its logs a second time.
+pub fn observe_repetition<O: Observer, R>(observer: O, work: impl FnOnce() -> R) -> (R, O) {
+    tracing::dispatcher::with_default(&STANDBY, || journal::observe(observer, work))
+}
+
+/// Writes the `tracing` events of the code under test into the journal, each with its level and all its fields.
+struct Logs;
+
+impl<S: Subscriber> Layer<S> for Logs {
+    fn on_event(&self, event: &Event<'_>, _: Context<'_, S>) {
+        let mut message = event.metadata().level().to_string();
+        event.record(&mut |field: &Field, value: &dyn fmt::Debug| {
+            let _ = match field.name() {
+                "message" => write!(message, " {value:?}"),
+                name => write!(message, " {name}={value:?}"),
+            };
+        });
+        if event.metadata().target() == SYSCALL {
+            message.drain(.."TRACE ".len());
+        }
+        let (at, node) = current_step::get().unzip();
+        journal::record(&Observation {
+            at: at.unwrap_or_default(),
+            node,
+            what: Observed::Tracing,
+            text: format_args!("{message}"),
+        });
+    }
+}
+
+/// The observer of a trace.
+struct Tracer<T, F> {
+    selection: Selection,
+    output: T,
+    add: F,
+}
+
+impl<T: Send + 'static, F: FnMut(&mut T, Entry) + Send + 'static> Observer for Tracer<T, F> {
+    fn observe(&mut self, observation: &Observation<'_>) {
+        if let Some(entry) = self.selection.entry(observation) {
+            (self.add)(&mut self.output, entry);
+        }
+    }
+
+    fn detail(&self) -> Detail {
+        let targets = &self.selection.filter.targets;
+        match targets.would_enable(PAYLOAD, &Level::TRACE) {
+            true => Detail::Payloads,
+            false => Detail::Programs,
+        }
+    }
+}
+
+/// Target and level by which directives select the line of an observation; none if they do not decide about it.
+fn target_and_level(what: &Observed<'_>) -> Option<(&'static str, Level)> {
+    use Observed::*;
+    Some(match *what {
+        Event(_) | Log => ("note", Level::DEBUG),
+        Note(level) => ("note", level),
+        Fault | Recovery | Violation => ("world", Level::INFO),
+        Start | Crash | Invocation(..) | Completion(..) | FileLoss { .. } => {
+            ("world", Level::DEBUG)
+        }
+        Send { fate, .. } if matches!(fate, Fate::Lost(_)) => ("world", Level::DEBUG),
+        Arrival { loss, .. } if loss == Some(Loss::Cut) => ("world", Level::DEBUG),
+        Send { .. } | Arrival { .. } | Timer => ("world", Level::TRACE),
+        Write | FileChange { .. } | Rename { .. } | Flush => ("world", Level::TRACE),
+        FlushEnd { level, .. } | Disk(level) | Other(level) => ("world", level),
+        Step(_) | Status { .. } | Role { .. } | Bytes { .. } | Tracing => return None,
+        FaultPart { .. } | Source(_) | State { .. } => return None,
+    })
+}
+
+/// Selects the lines of a trace.
+struct Selection {
+    filter: TraceFilter,
+    of_key: Option<KeyFilter>,
+    /// Number of the step that the next line begins, if it is shown.
     step: Option<u64>,
-    /// Its place in the code.
+    /// Place in the code of the next line.
     source: Option<String>,
 }
 
-impl Pending {
-    /// Takes in an event of a probe, or one about a role. Returns its line, if it has one.
-    fn take(&mut self, event: &Event<'_>, of_key: Option<&mut KeyFilter>) -> Option<Fields> {
-        let mut said = fields::Fields::default();
-        event.record(&mut said);
-        let (message, kind) = match event.metadata().target() {
-            STEP => {
-                (self.step, self.source) = (said.number("number"), None);
+impl Selection {
+    /// Takes in an observation, and returns its line if the trace has one.
+    fn entry(&mut self, observation: &Observation<'_>) -> Option<Entry> {
+        let (node, what) = (observation.node, &observation.what);
+        let targets = &self.filter.targets;
+        let is_selected = target_and_level(what)
+            .is_none_or(|(target, level)| targets.would_enable(target, &level));
+        // The filter for a key needs all lines, also those that are not shown.
+        if !is_selected && self.of_key.is_none() {
+            return None;
+        }
+        let mut message = self.text(observation)?;
+        let source = self.source.take();
+        if let Some(node) = node {
+            let is_other_key = |key: &mut KeyFilter| !key.accepts(node, what, &message);
+            let is_elsewhere = |name: &String| *name != node.to_string();
+            if self.of_key.as_mut().is_some_and(is_other_key)
+                || self.filter.node.as_ref().is_some_and(is_elsewhere)
+            {
                 return None;
             }
-            SOURCE => {
-                self.source = said.owned("place");
-                (said.is("flush").then(|| "flushes".to_owned())?, Kind::Other)
-            }
-            STATE => {
-                let changes = said.owned("changes").filter(|it| !it.is_empty())?;
-                (
-                    format!("= {}", changes.replace('\n', &format!("\n{:19}= ", ""))),
-                    Kind::Other,
-                )
-            }
-            _ => {
-                let role = said.text("role");
-                let is_new = of_key?.has_new_role(said.text("node"), role);
-                (is_new.then(|| format!("is {role}"))?, Kind::Upheaval)
-            }
-        };
-        let (at, node) = (said.text("at").to_owned(), said.text("node").to_owned());
-        let entry = Entry {
+        }
+        let has_time = node.is_some() || !matches!(what, Observed::Tracing);
+        let at = has_time.then(|| as_printed(observation.at));
+        if !is_selected || at.is_some_and(|at| !self.filter.range.contains(at)) {
+            return None;
+        }
+        message.extend(source.map(|place| format!("  [{place}]")));
+        message.extend(self.step.take().map(|number| format!("  (step {number})")));
+        Some(Entry {
             at,
             node,
             message,
-            ..Entry::default()
-        };
-        Some(Fields {
-            entry,
-            kind,
-            ..Fields::default()
+            operation: match what {
+                Observed::Invocation(op, _) | Observed::Completion(op, _) => Some(*op),
+                _ => None,
+            },
+            is_fault: matches!(what, Observed::Fault),
+            is_violation: matches!(what, Observed::Violation),
         })
     }
-}
 
-#[derive(Default)]
-struct Fields {
-    entry: Entry,
-    peer: String,
-    kind: Kind,
-}
-
-impl Visit for Fields {
-    fn record_u64(&mut self, field: &Field, value: u64) {
-        match field.name() {
-            "invokes" => (self.kind, self.entry.operation) = (Kind::Invoke, Some(value)),
-            "completes" => (self.kind, self.entry.operation) = (Kind::Response, Some(value)),
-            "unflushed" => self.kind = Kind::Flush(value),
-            _ => {}
-        }
-    }
-
-    fn record_bool(&mut self, field: &Field, _: bool) {
-        match field.name() {
-            "wrote" => self.kind = Kind::Write,
-            "crashed" => self.kind = Kind::Crash,
-            "started" => self.kind = Kind::Upheaval,
-            "fault" => self.entry.is_fault = true,
-            "violation" => self.entry.is_violation = true,
-            _ => {}
-        }
-    }
-
-    fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {
-        let into = match field.name() {
-            "at" => &mut self.entry.at,
-            "node" => &mut self.entry.node,
-            "to" | "from" => &mut self.peer,
-            "message" => &mut self.entry.message,
-            _ => return,
-        };
-        let _ = write!(into, "{value:?}");
-    }
-}
-
-/// Entry for an event of the code under test, with its level and all its fields.
-fn log_entry(event: &Event<'_>) -> Entry {
-    let mut message = event.metadata().level().to_string();
-    event.record(&mut |field: &Field, value: &dyn fmt::Debug| {
-        let _ = match field.name() {
-            "message" => write!(message, " {value:?}"),
-            name => write!(message, " {name}={value:?}"),
-        };
-    });
-    if event.metadata().target() == SYSCALL {
-        message.drain(.."TRACE ".len());
-    }
-    let step = current_step::get().map(|(at, node)| (at.to_string(), node.to_string()));
-    let (at, node) = step.unwrap_or_default();
-    Entry {
-        at,
-        node,
-        message,
-        ..Entry::default()
-    }
-}
-
-impl<S: Subscriber> Layer<S> for Entries {
-    fn on_event(&self, event: &Event<'_>, _: Context<'_, S>) {
-        let mut fields = Fields::default();
-        let (target, level) = (event.metadata().target(), event.metadata().level());
-        let is_added = [STEP, SOURCE, STATE, NODE_STATE].contains(&target);
-        match target {
-            "world" | "note" => event.record(&mut fields),
-            _ if is_added => {}
-            _ => fields.entry = log_entry(event),
-        }
-        let mut into = self.into.lock().unwrap_or_else(PoisonError::into_inner);
-        let (take, of_key) = &mut *into;
-        let mut pending = self.pending.lock().unwrap_or_else(PoisonError::into_inner);
-        if is_added {
-            let Some(line) = pending.take(event, of_key.as_mut()) else {
-                return;
-            };
-            fields = line;
-        }
-        let Fields {
-            mut entry,
-            peer,
-            kind,
-        } = fields;
-        let source = pending.source.take();
-        if !entry.node.is_empty() {
-            let event = TraceEvent {
-                node: &entry.node,
-                peer: &peer,
-                text: &entry.message,
-                kind,
-            };
-            let is_other_key = of_key.as_mut().is_some_and(|key| !key.accepts(&event));
-            let is_elsewhere = |node: &String| *node != entry.node;
-            if is_other_key || self.filter.node.as_ref().is_some_and(is_elsewhere) {
-                return;
+    /// The text of an observation, if it can have a line. A step and a source are kept for the next line.
+    fn text(&mut self, observation: &Observation<'_>) -> Option<String> {
+        match observation.what {
+            Observed::Step(number) => {
+                (self.step, self.source) = (self.filter.shows_steps.then_some(number), None);
+                None
             }
+            Observed::Source(place) => {
+                self.source = Some(place.to_owned());
+                None
+            }
+            Observed::State { changes, .. } => {
+                let changes = changes.filter(|changes| !changes.is_empty())?;
+                let next_line = format!("\n{:19}= ", "");
+                Some(format!("= {}", changes.replace('\n', &next_line)))
+            }
+            // The events that tell of a new role name no key.
+            Observed::Role { former, role } => {
+                let is_shown = self.of_key.is_some() && former.and(role).is_some();
+                is_shown.then(|| observation.text.to_string())
+            }
+            Observed::Status { .. } | Observed::FaultPart { .. } | Observed::Bytes { .. } => None,
+            _ => Some(observation.text.to_string()),
         }
-        if of_key.is_some() && !is_added && !self.filter.targets.would_enable(target, level) {
-            return;
-        }
-        let range = self.filter.range;
-        if range != TimeRange::default() && entry.time().is_some_and(|at| !range.contains(at)) {
-            return;
-        }
-        entry.message.extend(source.map(|it| format!("  [{it}]")));
-        entry
-            .message
-            .extend(pending.step.take().map(|it| format!("  (step {it})")));
-        take(entry);
     }
 }

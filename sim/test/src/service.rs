@@ -11,6 +11,7 @@ use netsplit::{
 use netsplit_async::{Async, AsyncProcess, Class, Memory, Operations, Service, spawn};
 use netsplit_checkers::statements;
 use netsplit_report::testing::SERVER_ERROR;
+use netsplit_testbed::journal::{Level, Observed};
 use netsplit_testbed::performance::Performance;
 use netsplit_testbed::random::{Key, Purpose, Stream};
 use netsplit_testbed::run::Session;
@@ -172,8 +173,9 @@ impl Service for Planned {
             servers: node.servers,
             dir: netsplit_async::ROOT.into(),
         };
-        if let Some((error, (at, node))) = main(node).await.zip(current_step::get()) {
-            tracing::info!(target: "note", %at, %node, "{SERVER_ERROR} {error}");
+        if let Some(error) = main(node).await {
+            let text = format_args!("{SERVER_ERROR} {error}");
+            current_step::record(Observed::Note(Level::INFO), text);
         }
     }
 

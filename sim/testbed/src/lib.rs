@@ -12,6 +12,7 @@
 mod debug_text;
 pub mod faults;
 pub mod generate;
+pub mod journal;
 #[cfg(test)]
 #[path = "../../checkers/src/kv_mode.rs"]
 mod kv_mode;

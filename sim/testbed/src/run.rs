@@ -48,7 +48,7 @@ pub use crate::performance::{per_mille, percentile};
 use crate::quality::Service;
 use crate::world::event_pairs::EventPairs;
 use crate::world::{FaultRecord, Gauges, GracefulStops, StoppedProcess};
-pub use crate::world::{Observation, Observed, Progress, Stop};
+pub use crate::world::{Progress, Stop};
 
 /// Verdict on a run, or on all runs of a scenario. In tables it is `pass`, `UNKNOWN` or `FAIL`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]

@@ -199,7 +199,6 @@ impl Testbed<'_> {
         } else {
             Probe::default()
         };
-        probe.shows_steps = explain.source;
         if let Some(node) = state {
             probe.states = States::Changes(node, args.range().from.unwrap_or(Time::ZERO));
         }
@@ -234,6 +233,7 @@ impl Testbed<'_> {
                         range,
                         node,
                         key,
+                        shows_steps: explain.source,
                         ..wanted
                     },
                     traced_run,

@@ -1,22 +1,18 @@
 //! What the trace and `--state` say of a server's files.
 
-use std::fmt::Write as _;
+use std::fmt::{self, Write as _};
+use std::ops::Range;
 use std::path::Path;
 
 use netsplit_supervisor::{FileEvent, FileState, Loss, Unsynced};
-use netsplit_testbed::world::current_step;
-use tracing::{Level, debug, enabled, trace};
+use netsplit_testbed::journal::{Level, Observed};
+use netsplit_testbed::world::current_step::record;
 
 use super::programs::DIRECTORY;
 use crate::text::printable;
 
 /// The files that `--state` lists beside those that differ from the disk.
 const MOST_SYNCED_FILES: usize = 40;
-
-/// Whether a subscriber may want the story.
-pub(crate) fn is_wanted() -> bool {
-    enabled!(target: "world", Level::DEBUG)
-}
 
 /// A path within the node's directory, where it is.
 pub(super) fn shown(path: &Path) -> String {
@@ -81,69 +77,58 @@ fn describe(file: &str, loss: &Loss) -> (String, Option<u64>) {
     }
 }
 
-/// Traces an event. Its fields let a reader find the step whose work a power loss has undone.
+/// Writes an event into the journal, where a reader can find the step whose work a power loss has undone.
 pub(super) fn trace(event: &FileEvent) {
-    let Some((at, node)) = current_step::get() else {
-        return;
+    let change = |file: &str, bytes: Option<Range<u64>>, text: fmt::Arguments<'_>| {
+        record(Observed::FileChange { file, bytes }, text);
     };
-    let of_name = |path: &Path, text: &str| {
+    let of_name = |path: &Path, verb: &str| {
         let file = shown(path);
-        trace!(target: "world", %at, %node, part = "disk", wrote = true, file, "{text} {file}");
+        change(&file, None, format_args!("{verb} {file}"));
     };
-    let of_bytes = |path: &Path, offset: u64, end: u64, text: &dyn Fn(&str) -> String| {
-        let file = shown(path);
-        trace!(target: "world", %at, %node, part = "disk", wrote = true, file, offset, end, "{}", text(&file));
+    let of_bytes = |path: &Path, bytes: &Range<u64>, verb: &str, preposition: &str| {
+        let (file, offset, count) = (shown(path), bytes.start, bytes.end - bytes.start);
+        let text = format_args!("{verb} {count} B {preposition} {file} at {offset}");
+        change(&file, Some(bytes.clone()), text);
     };
     match event {
         FileEvent::Create(path) => of_name(path, "creates"),
         FileEvent::CreateFolder(path) => of_name(path, "creates the directory"),
         FileEvent::Remove(path) => of_name(path, "removes"),
         FileEvent::Rename(from, to) => {
-            let (former, file) = (shown(from), shown(to));
-            trace!(target: "world", %at, %node, part = "disk", wrote = true, file, former, "renames {former} to {file}");
+            let (former, file) = (&shown(from), &shown(to));
+            let text = format_args!("renames {former} to {file}");
+            record(Observed::Rename { former, file }, text);
         }
-        FileEvent::Write(path, bytes) => of_bytes(path, bytes.start, bytes.end, &|file| {
-            format!(
-                "writes {} B to {file} at {}",
-                bytes.end - bytes.start,
-                bytes.start
-            )
-        }),
-        FileEvent::Punch(path, bytes) => of_bytes(path, bytes.start, bytes.end, &|file| {
-            format!(
-                "clears {} B of {file} at {}",
-                bytes.end - bytes.start,
-                bytes.start
-            )
-        }),
+        FileEvent::Write(path, bytes) => of_bytes(path, bytes, "writes", "to"),
+        FileEvent::Punch(path, bytes) => of_bytes(path, bytes, "clears", "of"),
         FileEvent::Resize(path, size) => {
-            of_bytes(path, *size, u64::MAX, &|file| {
-                format!("resizes {file} to {size} B")
-            });
-        }
-        FileEvent::Sync(path) => {
-            trace!(target: "world", %at, %node, part = "disk", "syncs {}", shown(path))
-        }
-        FileEvent::WriteBack => {
-            trace!(target: "world", %at, %node, part = "disk", "the kernel writes back")
-        }
-        FileEvent::Loss(path, loss) => {
             let file = shown(path);
-            let (text, offset) = describe(&file, loss);
-            debug!(target: "world", %at, %node, part = "disk", power_loss = true, file, offset, "after the power loss it {text}");
+            let text = format_args!("resizes {file} to {size} B");
+            change(&file, Some(*size..u64::MAX), text);
+        }
+        FileEvent::Sync(path) => record(Observed::Flush, format_args!("syncs {}", shown(path))),
+        FileEvent::WriteBack => record(Observed::Flush, format_args!("the kernel writes back")),
+        FileEvent::Loss(path, loss) => {
+            let file = &shown(path);
+            let (text, offset) = describe(file, loss);
+            let text = format_args!("after the power loss it {text}");
+            record(Observed::FileLoss { file, offset }, text);
         }
     }
 }
 
 /// Traces the result of the syncs of these files. Without any, the kernel has written unasked.
 pub(super) fn trace_end(files: &[String], result: &str) {
-    if let Some((at, node)) = current_step::get() {
-        let subject = match files {
-            [] => "the write-back".to_owned(),
-            _ => format!("the sync of {}", files.join(", ")),
-        };
-        trace!(target: "world", %at, %node, part = "disk", unflushed = 0_u64, "{subject} {result}");
-    }
+    let subject = match files {
+        [] => "the write-back".to_owned(),
+        _ => format!("the sync of {}", files.join(", ")),
+    };
+    let what = Observed::FlushEnd {
+        unflushed: 0,
+        level: Level::TRACE,
+    };
+    record(what, format_args!("{subject} {result}"));
 }
 
 /// A table of files. Without power, only what the disk has counts.

@@ -9,7 +9,7 @@
 //! | `client` | a node that runs one of `clients/`, and the commands of the setup and of steps |
 
 pub(crate) mod client;
-pub(crate) mod disk_story;
+mod disk_story;
 mod hosted;
 pub(crate) mod links;
 pub(crate) mod message;

@@ -12,6 +12,7 @@ use std::sync::Arc;
 
 use netsplit::{DiskError, FileEvent, FlushId, Host, NodeId, Outbox, Size};
 use netsplit_supervisor::{DiskAccess, DiskFault, Harm, SyncId};
+use netsplit_testbed::journal::{self, Detail};
 use netsplit_testbed::random::Stream;
 use rustc_hash::FxBuildHasher;
 use wildmatch::WildMatch;
@@ -99,7 +100,7 @@ pub(crate) struct Storage {
 impl Storage {
     pub(super) fn new(recordings: Option<Rc<Recordings>>) -> Storage {
         let node = Node::new(recordings, true);
-        let syncing = disk_story::is_wanted().then(|| {
+        let syncing = journal::wants(Detail::Programs).then(|| {
             node.call((), |real, ()| real.directory.keep_story());
             VecDeque::new()
         });

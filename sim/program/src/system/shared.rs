@@ -14,6 +14,7 @@ use netsplit_checkers::statements::Statements;
 use netsplit_supervisor::Hosts;
 use netsplit_testbed::Source;
 use netsplit_testbed::generate::SHARED_STARTS;
+use netsplit_testbed::journal::{self, Detail};
 use netsplit_testbed::random::Stream;
 use netsplit_testbed::run::{Measures, RunOptions, kept};
 use netsplit_testbed::scenario::{CpuSetup, Setup};
@@ -22,7 +23,6 @@ use netsplit_testbed::world::director::{Order, Orders};
 use netsplit_workloads::Limits;
 use netsplit_workloads::calls::{Calls, Choice, Observers};
 use rustc_hash::FxHasher;
-use tracing::{Level, enabled};
 
 use super::description::{Description, Nodes};
 use super::evidence::Evidence;
@@ -32,7 +32,6 @@ use super::{composing, workload};
 use crate::container::service::Condition;
 use crate::harness::assertions::{ASSERTION, Assertions};
 use crate::harness::composer::{Composer, Stage};
-use crate::host::disk_story;
 use crate::host::message::Payload;
 use crate::host::recording::Recordings;
 use crate::host::storage::Storage;
@@ -193,7 +192,7 @@ impl Run {
         (seed, aim): (u64, Aim),
         system: Arc<Description>,
         setup: &Setup,
-        options: &mut RunOptions<'_>,
+        options: &mut RunOptions,
     ) -> Run {
         let measured_from = match options.measures {
             Measures::Load { from } => Time::ZERO + from,
@@ -203,7 +202,7 @@ impl Run {
         let limits = limits(&system, setup);
         let (waiting, starting) = first_starts(&system);
         // A recording has no calls to show, and no story of its disk.
-        let is_shown = enabled!(target: "syscall", Level::TRACE) || disk_story::is_wanted();
+        let is_shown = journal::wants(Detail::Programs);
         let may_copy = !options.is_plain && !is_shown;
         Run {
             seed: setup.start_seed.unwrap_or(seed),
@@ -258,7 +257,7 @@ impl Run {
             reports: Reports::default(),
             stops: BTreeMap::new(),
             interruption: None,
-            shows_payloads: enabled!(target: "payload", Level::TRACE),
+            shows_payloads: journal::wants(Detail::Payloads),
             system,
         }
     }

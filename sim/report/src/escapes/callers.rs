@@ -8,9 +8,10 @@ use super::Kind;
 use super::memory::Mapping;
 use super::tracee::{address_of, report_stack};
 
-/// Starts of the names of functions whose calls decide nothing in a run: loggers, backtraces, and the count of cores by which
+/// Starts of the names of functions whose calls decide nothing in a run: observers, loggers, backtraces, and the count of cores by which
 /// concurrent maps size themselves.
-const HARMLESS_STARTS: [&str; 8] = [
+const HARMLESS_STARTS: [&str; 9] = [
+    "netsplit_testbed::journal::record",
     "tracing_core::event::Event::dispatch",
     "tracing_subscriber::",
     "log::__private_api::log",

@@ -54,7 +54,7 @@ pub struct Line {
 pub struct Step {
     /// Number of the step of the world.
     pub number: u64,
-    /// Simulated time.
+    /// Simulated time, in whole microseconds as it is printed.
     pub at: Time,
     /// Empty for a fault.
     pub node: String,

@@ -1,21 +1,19 @@
-//! Recording of [`Steps`] from the fields of a run's `tracing` events.
+//! Recording of [`Steps`] from the journal of a run.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 use std::ops::Range;
-use std::sync::{Arc, Mutex, PoisonError};
 
-use netsplit::{SortedMap, Span, Time};
+use netsplit::{NodeId, OpId, Time};
+use netsplit_testbed::journal::{
+    Detail, Fate, Message, MessageId, Observation, Observed, Observer,
+};
 use netsplit_testbed::run::{Measures, Run, RunOptions, Runnable};
-use netsplit_testbed::world::probe::{Probe, SOURCE, STATE, STEP};
+use netsplit_testbed::world::probe::Probe;
 use netsplit_testbed::world::runtime::Backend;
-use tracing::{Event, Metadata, Subscriber};
-use tracing_subscriber::Layer;
-use tracing_subscriber::layer::Context;
 
 use super::{Bytes, Line, LineKind, Operation, Step, Steps};
-use crate::fields::Fields;
 use crate::fresh_thread::on_fresh_thread;
-use crate::trace::{self, BYTES, CLOG, NODE_STATE};
+use crate::trace;
 
 /// The parts of an operation's bytes that are kept: the last ones.
 const MOST_PARTS: usize = 16;
@@ -36,50 +34,23 @@ pub fn record(scenario: &dyn Runnable, seed: u64, probe: Probe) -> (Run, Steps) 
 pub(super) fn record_as(
     scenario: &dyn Runnable,
     seed: u64,
-    mut probe: Probe,
+    probe: Probe,
     is_plain: bool,
 ) -> (Run, Steps) {
-    probe.shows_steps = true;
-    let shared = Arc::new(Mutex::new(Recorder::default()));
-    let run = trace::with_layer(Shared(shared.clone()), || {
+    let (run, mut recorder) = trace::observe_repetition(Recorder::default(), || {
         on_fresh_thread(|| {
             let mut options = RunOptions::on(Backend::Inline).measuring(Measures::Service);
             (options.probe, options.is_plain) = (Some(probe.clone()), is_plain);
             scenario.start(seed, options).finish()
         })
     });
-    let mut recorder = shared.lock().unwrap_or_else(PoisonError::into_inner);
     recorder.steps.is_of_programs =
         scenario.is_described_by_options() && scenario.program().is_some();
-    (run, std::mem::take(&mut recorder.steps))
+    (run, recorder.steps)
 }
-
-struct Shared(Arc<Mutex<Recorder>>);
-
-impl<S: Subscriber> Layer<S> for Shared {
-    fn enabled(&self, metadata: &Metadata<'_>, _: Context<'_, S>) -> bool {
-        [
-            "world", "note", STEP, SOURCE, STATE, CLOG, NODE_STATE, BYTES,
-        ]
-        .contains(&metadata.target())
-    }
-
-    fn on_event(&self, event: &Event<'_>, _: Context<'_, S>) {
-        let mut fields = Fields::default();
-        event.record(&mut fields);
-        let mut recorder = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        recorder.take(event.metadata().target(), &fields);
-    }
-}
-
-/// The step that has sent a message, and the kind of that.
-type Sent = (usize, String);
 
 /// A step, and the bytes that it has written.
 type Change = (usize, Option<Range<u64>>);
-
-/// Sender and receiver.
-type Link = (String, String);
 
 #[derive(Default)]
 struct Recorder {
@@ -88,142 +59,136 @@ struct Recorder {
     now: Time,
     /// Place in the code of the next line.
     source: Option<String>,
-    /// Whether the next line is that of a message which leaves a clog.
-    is_release: bool,
-    /// The last step of each node.
-    latest: SortedMap<String, usize>,
-    /// The last role of each node.
-    roles: SortedMap<String, String>,
+    /// The last step of each node, and the last that affects no single node.
+    latest: BTreeMap<Option<NodeId>, usize>,
     /// Steps whose writes are not flushed yet, by node.
-    writers: SortedMap<String, Vec<usize>>,
+    writers: BTreeMap<NodeId, Vec<usize>>,
     /// By node and file: the steps that have changed it, each with its bytes unless it has changed the name.
-    changes: BTreeMap<(String, String), Vec<Change>>,
+    changes: BTreeMap<(NodeId, String), Vec<Change>>,
     /// The last operation of each client.
-    open: SortedMap<String, u64>,
-    /// Steps that have sent the datagrams in flight, by the time of their arrival.
-    in_flight: BTreeMap<(Link, String), VecDeque<Sent>>,
-    /// The same for the messages in a clog, by their text, and for those on a stream, by its name.
-    waiting: BTreeMap<(Link, String), VecDeque<Sent>>,
+    open: BTreeMap<NodeId, OpId>,
+    /// The step that has sent each message under way, and the kind of the message.
+    under_way: BTreeMap<MessageId, (usize, String)>,
+}
+
+impl Observer for Recorder {
+    fn observe(&mut self, observation: &Observation<'_>) {
+        use Observed::*;
+        let Observation { node, what, .. } = observation;
+        let kind = match *what {
+            Step(number) => {
+                (self.number, self.now) = (number, trace::as_printed(observation.at));
+                self.source = None;
+                return;
+            }
+            Source(place) => return self.source = Some(place.to_owned()),
+            State { changes, state } => return self.take_state(*node, changes, state),
+            Bytes { peer, is_sent } => return self.take_bytes(observation, peer, is_sent),
+            Send {
+                message,
+                kind,
+                fate,
+            } => return self.take_send(observation, message, kind, fate),
+            Role { former, role } if former.and(role).is_none() => return,
+            Status { .. } | FaultPart { .. } | Violation | Tracing => return,
+            Start | Crash | Role { .. } | Fault | Recovery => LineKind::Upheaval,
+            Other(_) if node.is_none() => LineKind::Upheaval,
+            Other(_) | Completion(..) => LineKind::Other,
+            Arrival { .. } | Timer | FlushEnd { .. } | Invocation(..) => LineKind::Input,
+            Write | FileChange { .. } | Rename { .. } | Flush | Disk(_) => LineKind::Disk,
+            FileLoss { .. } => LineKind::Loss,
+            Event(_) | Note(_) => LineKind::Note,
+            Log => LineKind::Log,
+        };
+        let step = self.add(observation, kind);
+        if let Some(node) = *node {
+            self.take_arrival(step, what);
+            self.take_disk(node, step, what);
+            self.take_file(node, step, what);
+            self.take_operation(node, step, what);
+        }
+    }
+
+    fn detail(&self) -> Detail {
+        Detail::Programs
+    }
 }
 
 impl Recorder {
-    fn take(&mut self, target: &str, fields: &Fields) {
-        let node = fields.text("node");
-        match target {
-            STEP => {
-                self.number = fields.number("number").unwrap_or_default();
-                self.now = Time::ZERO + fields.text("at").parse().unwrap_or(Span::ZERO);
-                self.source = None;
-            }
-            CLOG => self.is_release = true,
-            SOURCE => {
-                self.source = Some(fields.text("place").to_owned());
-                if fields.is("flush") {
-                    self.add(node, LineKind::Disk, "flushes");
-                }
-            }
-            STATE => {
-                let step = self.step(node);
-                let step = &mut self.steps.all[step];
-                let changes = step
-                    .changes
-                    .take()
-                    .into_iter()
-                    .chain(fields.owned("changes"));
-                step.changes = changes.reduce(|all, more| all + "\n" + &more);
-                step.state = fields.owned("state");
-            }
-            NODE_STATE => self.take_role(node, fields.text("role")),
-            BYTES => self.take_bytes(node, fields),
-            "note" if fields.is("log") => _ = self.add(node, LineKind::Log, fields.text("message")),
-            "note" => _ = self.add(node, LineKind::Note, fields.text("message")),
-            _ => self.take_world(node, fields),
-        }
+    fn take_state(&mut self, node: Option<NodeId>, changes: Option<&str>, state: Option<&str>) {
+        let step = self.step(node);
+        let step = &mut self.steps.all[step];
+        let changes = (step.changes.take().into_iter()).chain(changes.map(str::to_owned));
+        step.changes = changes.reduce(|all, more| all + "\n" + &more);
+        step.state = state.map(str::to_owned);
     }
 
-    fn take_role(&mut self, node: &str, role: &str) {
-        let before = self.roles.insert(node.to_owned(), role.to_owned());
-        if !role.is_empty() && before.is_some_and(|it| !it.is_empty() && it != role) {
-            self.add(node, LineKind::Upheaval, &format!("is {role}"));
-        }
-    }
-
-    fn take_bytes(&mut self, client: &str, fields: &Fields) {
-        let open = self
-            .open
-            .get(client)
-            .and_then(|it| self.steps.operations.get_mut(it));
+    fn take_bytes(&mut self, observation: &Observation<'_>, peer: NodeId, is_sent: bool) {
+        let open = observation.node.and_then(|client| self.open.get(&client));
+        let open = open.and_then(|op| self.steps.operations.get_mut(&op.0.into()));
         if let Some(Operation {
             bytes, ended: None, ..
         }) = open
         {
             bytes.drain(..(bytes.len() + 1).saturating_sub(MOST_PARTS));
             bytes.push(Bytes {
-                is_sent: fields.is("is_sent"),
-                peer: fields.text("peer").to_owned(),
-                text: fields.text("message").to_owned(),
+                is_sent,
+                peer: peer.to_string(),
+                text: observation.text.to_string(),
             });
         }
     }
 
-    fn take_world(&mut self, node: &str, fields: &Fields) {
-        let text = fields.text("message");
-        let is_release = std::mem::take(&mut self.is_release);
-        if let Some(to) = fields.owned("to") {
-            return self.take_send((node.to_owned(), to), fields, is_release);
-        }
-        let is_flush = fields.number("unflushed").is_some();
-        let is_input = ["from", "request"]
-            .iter()
-            .any(|it| !fields.text(it).is_empty());
-        let kind = match fields.text("part") {
-            _ if fields.is("violation") => return,
-            _ if fields.is("power_loss") => LineKind::Loss,
-            _ if node.is_empty() || fields.is("crashed") || fields.is("started") => {
-                LineKind::Upheaval
-            }
-            "disk" if !is_flush => LineKind::Disk,
-            part if is_input || !part.is_empty() => LineKind::Input,
-            _ => LineKind::Other,
+    /// Adds the line of a message, unless it has got one when a clog took it.
+    fn take_send(
+        &mut self,
+        observation: &Observation<'_>,
+        message: Message<'_>,
+        kind: &str,
+        fate: Fate,
+    ) {
+        let step = match self.under_way.remove(&message.id) {
+            Some((step, _)) => step,
+            None => self.add(observation, LineKind::Send),
         };
-        let step = self.add(node, kind, text);
-        if let Some(from) = fields.owned("from") {
-            let link = (from, node.to_owned());
-            let sender = match fields.owned("stream") {
-                Some(stream) => pop(&mut self.waiting, &(link, stream)),
-                None => pop(&mut self.in_flight, &(link, fields.text("at").to_owned())),
-            };
-            let (sender, kind) = sender.unzip();
-            self.steps.all[step].causes.extend(sender);
-            self.steps.all[step].message = kind;
-            self.steps.all[step].is_busy |= sender.is_some_and(|it| self.steps.all[it].is_busy);
+        self.steps.all[step].is_busy |= message.peer.is_client();
+        if fate.is_under_way() {
+            self.under_way.insert(message.id, (step, kind.to_owned()));
         }
-        self.take_disk(node, step, fields);
-        self.take_file(node, step, fields);
-        self.take_operation(node, step, fields);
     }
 
-    fn take_operation(&mut self, client: &str, step: usize, fields: &Fields) {
+    /// Makes the step that has sent a message a cause of the step in which it arrives.
+    fn take_arrival(&mut self, step: usize, what: &Observed<'_>) {
+        if let Observed::Arrival { message, .. } = what
+            && let Some((sender, kind)) = self.under_way.remove(&message.id)
+        {
+            let all = &mut self.steps.all;
+            all[step].causes.push(sender);
+            all[step].message = Some(kind);
+            all[step].is_busy |= all[sender].is_busy;
+        }
+    }
+
+    fn take_operation(&mut self, client: NodeId, step: usize, what: &Observed<'_>) {
         let Steps {
             all, operations, ..
         } = &mut self.steps;
-        if let Some(op) = fields.number("invokes") {
+        if let Observed::Invocation(op, request) = what {
             let operation = Operation {
-                request: fields.text("request").to_owned(),
+                request: request.to_string(),
                 invoked: step,
                 ended: None,
                 server: None,
                 bytes: Vec::new(),
             };
-            operations.insert(op, operation);
-            self.open.insert(client.to_owned(), op);
+            operations.insert(op.0.into(), operation);
+            self.open.insert(client, *op);
             all[step].is_busy = true;
         }
-        if let Some(operation) = fields
-            .number("completes")
-            .and_then(|op| operations.get_mut(&op))
+        if let Observed::Completion(op, outcome) = what
+            && let Some(operation) = operations.get_mut(&op.0.into())
         {
-            operation.ended = Some((step, fields.text("outcome").to_owned()));
+            operation.ended = Some((step, outcome.to_string()));
             let received = operation.bytes.iter().rfind(|it| !it.is_sent);
             let sender = all[step].causes.first().map(|it| &all[*it].node);
             operation.server = sender.or(received.map(|it| &it.peer)).cloned();
@@ -232,117 +197,84 @@ impl Recorder {
     }
 
     /// Remembers who has changed a file, and finds the change that a power loss has undone.
-    fn take_file(&mut self, node: &str, step: usize, fields: &Fields) {
-        let Some(file) = fields.owned("file") else {
-            return;
-        };
-        let former = fields
-            .owned("former")
-            .and_then(|it| self.changes.remove(&(node.to_owned(), it)));
-        let changes = self.changes.entry((node.to_owned(), file)).or_default();
-        let offset = fields.number("offset");
-        if fields.is("power_loss") {
-            let is_undone = |(_, bytes): &&Change| match (bytes, offset) {
-                (Some(bytes), Some(offset)) => bytes.contains(&offset),
-                (bytes, offset) => bytes.is_none() && offset.is_none(),
-            };
-            self.steps.all[step].undoes = changes.iter().rfind(is_undone).map(|it| it.0);
-            self.steps.all[step].is_partial = offset > Some(0);
-            return;
+    fn take_file(&mut self, node: NodeId, step: usize, what: &Observed<'_>) {
+        match *what {
+            Observed::FileChange { file, ref bytes } => {
+                self.changes_of(node, file).push((step, bytes.clone()));
+            }
+            Observed::Rename { former, file } => {
+                let moved = self.changes.remove(&(node, former.to_owned()));
+                let changes = self.changes_of(node, file);
+                if let Some(moved) = moved {
+                    *changes = moved;
+                }
+                changes.push((step, None));
+            }
+            Observed::FileLoss { file, offset } => {
+                let is_undone = |(_, bytes): &&Change| match (bytes, offset) {
+                    (Some(bytes), Some(offset)) => bytes.contains(&offset),
+                    (bytes, offset) => bytes.is_none() && offset.is_none(),
+                };
+                let undone = self.changes_of(node, file).iter().rfind(is_undone);
+                self.steps.all[step].undoes = undone.map(|(writer, _)| *writer);
+                self.steps.all[step].is_partial = offset > Some(0);
+            }
+            _ => {}
         }
-        if let Some(former) = former {
-            *changes = former;
-        }
-        changes.push((
-            step,
-            offset
-                .zip(fields.number("end"))
-                .map(|(offset, end)| offset..end),
-        ));
+    }
+
+    fn changes_of(&mut self, node: NodeId, file: &str) -> &mut Vec<Change> {
+        self.changes.entry((node, file.to_owned())).or_default()
     }
 
     /// Makes the writes that a flush covers its causes, and those that a crash finds in the cache the causes of that.
-    fn take_disk(&mut self, node: &str, step: usize, fields: &Fields) {
-        if fields.is("wrote") {
-            self.writers.entry(node.to_owned()).or_default().push(step);
-        }
-        let left = fields
-            .number("unflushed")
-            .or(fields.is("crashed").then_some(0));
-        if let (Some(left), Some(writers)) = (left, self.writers.get_mut(node)) {
-            let covered = writers.len().saturating_sub(left as usize);
-            self.steps.all[step].causes.extend(writers.drain(..covered));
-            self.steps.all[step].is_busy |= covered > 0;
-        }
-    }
-
-    fn take_send(&mut self, link: Link, fields: &Fields, is_release: bool) {
-        let clogged = (link.clone(), fields.text("says").to_owned());
-        let held = is_release
-            .then(|| pop(&mut self.waiting, &clogged))
-            .flatten();
-        let step = held.map_or_else(
-            || self.add(&link.0, LineKind::Send, fields.text("message")),
-            |it| it.0,
-        );
-        self.steps.all[step].is_busy |= link.1.starts_with('c');
-        let queue = match (
-            fields.owned("stream"),
-            fields.owned("arrives"),
-            fields.text("lost"),
-        ) {
-            (Some(stream), ..) => self.waiting.entry((link, stream)),
-            (None, Some(arrives), "") => self.in_flight.entry((link, arrives)),
-            (None, _, "clogged") => self.waiting.entry(clogged),
+    fn take_disk(&mut self, node: NodeId, step: usize, what: &Observed<'_>) {
+        let writers = self.writers.entry(node).or_default();
+        let left = match *what {
+            Observed::Write | Observed::FileChange { .. } | Observed::Rename { .. } => {
+                return writers.push(step);
+            }
+            Observed::FlushEnd { unflushed, .. } => unflushed,
+            Observed::Crash => 0,
             _ => return,
         };
-        queue
-            .or_default()
-            .push_back((step, fields.text("kind").to_owned()));
+        let covered = writers.len().saturating_sub(left);
+        self.steps.all[step].causes.extend(writers.drain(..covered));
+        self.steps.all[step].is_busy |= covered > 0;
     }
 
     /// Index of the present step of a node.
-    fn step(&mut self, node: &str) -> usize {
-        let previous = self.latest.get(node).copied();
+    fn step(&mut self, node: Option<NodeId>) -> usize {
+        let previous = self.latest.get(&node).copied();
         if let Some(step) = previous.filter(|it| self.steps.all[*it].number == self.number) {
             return step;
         }
         self.new_step(node)
     }
 
-    fn new_step(&mut self, node: &str) -> usize {
-        let previous = self.latest.get(node).copied();
-        self.latest.insert(node.to_owned(), self.steps.all.len());
+    fn new_step(&mut self, node: Option<NodeId>) -> usize {
+        let previous = self.latest.insert(node, self.steps.all.len());
         self.steps.all.push(Step {
             number: self.number,
             at: self.now,
-            node: node.to_owned(),
+            node: trace::text_of(node),
             previous,
             ..Step::default()
         });
         self.steps.all.len() - 1
     }
 
-    fn add(&mut self, node: &str, kind: LineKind, text: &str) -> usize {
-        let (mut step, source) = (self.step(node), self.source.take());
+    /// Adds the line of an observation to the present step of its node, and returns the index of that step.
+    fn add(&mut self, observation: &Observation<'_>, kind: LineKind) -> usize {
+        let (mut step, source) = (self.step(observation.node), self.source.take());
         let present = &self.steps.all[step];
         if present.has(LineKind::Loss) || kind == LineKind::Loss && !present.lines.is_empty() {
-            step = self.new_step(node);
+            step = self.new_step(observation.node);
         }
         self.steps.all[step].is_busy |=
             !matches!(kind, LineKind::Input | LineKind::Send | LineKind::Other);
-        let text = text.to_owned();
+        let text = observation.text.to_string();
         self.steps.all[step].lines.push(Line { kind, text, source });
         step
     }
-}
-
-/// Takes the first message out of a queue, and forgets the queue once it is empty.
-fn pop<K: Ord>(queues: &mut BTreeMap<K, VecDeque<Sent>>, key: &K) -> Option<Sent> {
-    let queue = queues.get_mut(key)?;
-    let first = queue.pop_front();
-    if queue.is_empty() {
-        queues.remove(key);
-    }
-    first
 }

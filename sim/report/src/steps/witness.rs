@@ -10,10 +10,10 @@ use crate::verdict;
 
 /// Makes a run. A failure of programs is announced on standard error at once if `is_explained` says so, and then has its steps and its
 /// [`Brief`] without a further run.
-pub fn run<'a>(
-    scenario: &'a dyn Runnable,
+pub fn run(
+    scenario: &dyn Runnable,
     seed: u64,
-    options: RunOptions<'a>,
+    options: RunOptions,
     is_explained: impl FnOnce(&Run) -> bool,
 ) -> (Run, Option<Steps>) {
     if scenario.program().is_none() {

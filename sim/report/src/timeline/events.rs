@@ -1,18 +1,16 @@
-//! Recording of a run from the fields of its `tracing` events.
+//! Recording of a run for its page, from its journal.
 
-use std::collections::{BTreeMap, VecDeque};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::collections::BTreeMap;
+use std::sync::Arc;
 
-use netsplit_testbed::world::probe::SOURCE;
+use netsplit::NodeId;
+use netsplit_testbed::journal::{self, Detail, Fate, MessageId, Observation, Observed, Observer};
 use serde::{Serialize, Serializer};
-use tracing::{Event, Metadata, Subscriber};
-use tracing_subscriber::Layer;
-use tracing_subscriber::layer::Context;
 
-use super::super::fields::Fields;
-use super::super::trace::{self, CLOG, NODE_STATE, PAYLOAD};
 use super::outline::Outline;
 use super::rows::{Mark, Message, NodeState, Operation};
+use super::size::micros;
+use crate::trace;
 
 /// All events of a run, each kind in order. Times are in microseconds, nodes are indices.
 #[derive(Default, Serialize)]
@@ -41,16 +39,13 @@ pub(super) struct Recording {
     #[serde(skip)]
     source: Option<usize>,
     #[serde(skip)]
-    nodes: BTreeMap<String, usize>,
+    nodes: BTreeMap<NodeId, usize>,
     /// Index of each node's latest state.
     #[serde(skip)]
     latest: BTreeMap<usize, usize>,
-    /// Messages in flight on each direction of a stream. They arrive in order.
+    /// Index of each message that is under way.
     #[serde(skip)]
-    pushed: BTreeMap<(String, usize), VecDeque<usize>>,
-    /// Time at which the next message was sent, if it leaves a clog.
-    #[serde(skip)]
-    held_since: Option<u64>,
+    under_way: BTreeMap<MessageId, usize>,
 }
 
 /// Texts that are stored once and referred to by index.
@@ -79,87 +74,84 @@ impl Serialize for Texts {
 }
 
 /// Records the events of `work` on this thread.
-pub(super) fn record<R>(nodes: &[String], work: impl FnOnce() -> R) -> (R, Recording) {
+pub(super) fn record<R>(nodes: &[NodeId], work: impl FnOnce() -> R) -> (R, Recording) {
     let recording = Recording {
-        nodes: nodes.iter().cloned().zip(0..).collect(),
+        nodes: nodes.iter().copied().zip(0..).collect(),
         ..Recording::default()
     };
-    let shared = Arc::new(Mutex::new(recording));
-    let result = trace::with_layer(Recorder(shared.clone()), work);
-    let mut recording = shared.lock().unwrap_or_else(PoisonError::into_inner);
-    (result, std::mem::take(&mut recording))
+    trace::observe_repetition(recording, work)
 }
 
-struct Recorder(Arc<Mutex<Recording>>);
-
-impl<S: Subscriber> Layer<S> for Recorder {
-    fn enabled(&self, metadata: &Metadata<'_>, _: Context<'_, S>) -> bool {
-        metadata.target() != PAYLOAD
+impl Observer for Recording {
+    fn observe(&mut self, observation: &Observation<'_>) {
+        let at = micros(observation.at);
+        let node = observation.node.map(|node| self.nodes[&node]);
+        match (&observation.what, node) {
+            (Observed::Source(place), _) => self.source = Some(self.sources.number(place)),
+            (
+                Observed::Send {
+                    message,
+                    kind,
+                    fate,
+                },
+                Some(from),
+            ) => {
+                self.sends(at, from, (message, kind), *fate);
+            }
+            (Observed::Arrival { message, loss }, _) => {
+                if let Some(place) = self.under_way.remove(&message.id) {
+                    let row = &mut self.messages[place];
+                    row.arrives = Some(at);
+                    row.lost = loss.map(|loss| self.losses.number(loss.name()));
+                }
+            }
+            (
+                Observed::Status {
+                    is_up,
+                    is_paused,
+                    role,
+                },
+                Some(node),
+            ) => {
+                let (role, rank) = role.map(|(name, rank)| (name.to_owned(), rank)).unzip();
+                self.record_state(NodeState(at, node, *is_up, *is_paused, role, rank));
+            }
+            (Observed::Invocation(op, request), Some(client)) => {
+                let operation = Operation(op.0.into(), client, at, request.to_string(), None);
+                self.operations.push(operation);
+            }
+            (Observed::Completion(op, outcome), _) => {
+                let mut open = self.operations.iter_mut().rev();
+                if let Some(operation) = open.find(|operation| operation.0 == u64::from(op.0)) {
+                    operation.4 = Some((at, outcome.to_string()));
+                }
+            }
+            _ => self.mark(at, node, observation),
+        }
     }
 
-    fn on_event(&self, event: &Event<'_>, _: Context<'_, S>) {
-        let mut heard = Fields::default();
-        // The message has a field of its own where the line contains more than the message.
-        heard.skips_line = event.metadata().fields().field("says").is_some();
-        event.record(&mut heard);
-        let target = event.metadata().target();
-        let mut recording = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        recording.take(target, &heard);
+    fn detail(&self) -> Detail {
+        Detail::Programs
     }
 }
 
 impl Recording {
-    fn take(&mut self, target: &str, heard: &Fields) {
-        if target == CLOG {
-            self.held_since = heard.instant("sent");
-            return;
-        }
-        if target == SOURCE {
-            self.source = Some(self.sources.number(heard.text("place")));
-            if !heard.is("flush") {
-                return;
-            }
-        }
-        let at = heard.instant("at").unwrap_or_default();
-        let node = self.nodes.get(heard.text("node")).copied();
-        let other = |name| self.nodes.get(heard.text(name)).copied();
-        let (to, from) = (other("to"), other("from"));
-        match (node, to, from) {
-            (Some(node), Some(to), _) => return self.sends(at, (node, to), heard),
-            (Some(node), _, Some(from)) => return self.arrives(at, (from, node), heard),
-            (Some(node), ..) if target == NODE_STATE => {
-                return self.record_state(at, node, heard);
-            }
-            _ => {}
-        }
-        if let (Some(client), Some(op)) = (node, heard.number("invokes")) {
-            let request = heard.text("request").to_owned();
-            self.operations
-                .push(Operation(op, client, at, request, None));
-            return;
-        }
-        if let Some(op) = heard.number("completes") {
-            let mut open = self.operations.iter_mut().rev();
-            if let Some(operation) = open.find(|operation| operation.0 == op) {
-                operation.4 = Some((at, heard.text("outcome").to_owned()));
-            }
-            return;
-        }
-        if heard.is("recovery") {
-            self.recovery = Some(at);
-        }
-        let part = match (target, heard.text("part")) {
-            ("note", _) => "note",
-            (SOURCE, _) | (_, "disk") => "disk",
-            (_, "timer") => "timer",
+    /// Adds the mark of an observation that has one.
+    fn mark(&mut self, at: u64, node: Option<usize>, observation: &Observation<'_>) {
+        use Observed::*;
+        let part = match observation.what {
+            Step(_) | Role { .. } | FaultPart { .. } | State { .. } => return,
+            Event(_) | Note(_) | Log => "note",
+            Write | FileChange { .. } | Rename { .. } | FileLoss { .. } => "disk",
+            Flush | FlushEnd { .. } | Disk(_) => "disk",
+            Timer => "timer",
             _ => "world",
         };
-        let text = if target == SOURCE {
-            "flushes"
-        } else {
-            heard.text("message")
-        };
-        let mark = Mark(at, node, part, self.texts.number(text), self.source.take());
+        if let Recovery = observation.what {
+            self.recovery = Some(at);
+        }
+        let text = self.texts.number(&observation.text.to_string());
+        let mark = Mark(at, node, part, text, self.source.take());
         // A timer without a delay fires a million times at one instant.
         if part != "timer" || self.marks.last() != Some(&mark) {
             self.marks.push(mark);
@@ -180,69 +172,44 @@ impl Recording {
         kinds
     }
 
-    fn sends(&mut self, sent: u64, (from, to): (usize, usize), heard: &Fields) {
-        let lost = heard.owned("lost");
-        if let Some(stream) = heard.owned("stream") {
-            let way = (stream, from);
-            let pushed = self.pushed.entry(way).or_default();
-            pushed.push_back(self.messages.len());
-        }
-        let held_since = self.held_since.take();
-        let message = Message {
-            sent,
-            from,
-            to,
-            arrives: heard.instant("arrives"),
-            kind: self.kinds.number(heard.text("kind")),
-            says: self.texts.number(heard.text("says")),
-            source: self.source.take(),
-            lost: lost.map(|lost| self.losses.number(&lost)),
+    /// Adds a message. One that leaves a clog has its row already.
+    fn sends(
+        &mut self,
+        sent: u64,
+        from: usize,
+        (message, kind): (&journal::Message<'_>, &str),
+        fate: Fate,
+    ) {
+        let place = self.under_way.remove(&message.id).unwrap_or_else(|| {
+            self.messages.push(Message {
+                sent,
+                from,
+                to: self.nodes[&message.peer],
+                arrives: None,
+                kind: self.kinds.number(kind),
+                says: self.texts.number(&message.content.to_string()),
+                source: self.source.take(),
+                lost: None,
+            });
+            self.messages.len() - 1
+        });
+        let (arrives, lost) = match fate {
+            Fate::Arrives(at) => (Some(at), None),
+            Fate::OnStream => (None, None),
+            Fate::Corrupt(at) => (Some(at), Some("corrupt")),
+            Fate::Clogged => (None, Some("clogged")),
+            Fate::Lost(loss) => (None, Some(loss.name())),
         };
-        match held_since.and_then(|sent| self.held(sent, &message)) {
-            Some(held) => (held.arrives, held.lost) = (message.arrives, message.lost),
-            None => self.messages.push(message),
+        let row = &mut self.messages[place];
+        row.arrives = arrives.map(micros);
+        row.lost = lost.map(|lost| self.losses.number(lost));
+        if fate.is_under_way() {
+            self.under_way.insert(message.id, place);
         }
     }
 
-    /// The entry that a released message got when a clog took it.
-    fn held(&mut self, sent: u64, released: &Message) -> Option<&mut Message> {
-        let clogged = Some(self.losses.number("clogged"));
-        let wanted = (released.from, released.to, released.says, clogged);
-        let first = self.messages.partition_point(|held| held.sent < sent);
-        let later = self.messages[first..].iter_mut();
-        later
-            .take_while(|held| held.sent == sent)
-            .find(|held| (held.from, held.to, held.says, held.lost) == wanted)
-    }
-
-    /// Completes a message. The arrival time of a datagram is known when it is sent, but not whether its receiver is up;
-    /// that of a stream message is known at its arrival.
-    fn arrives(&mut self, at: u64, (from, to): (usize, usize), heard: &Fields) {
-        if let Some(stream) = heard.owned("stream") {
-            let pushed = self.pushed.get_mut(&(stream, from));
-            if let Some(first) = pushed.and_then(VecDeque::pop_front) {
-                self.messages[first].arrives = Some(at);
-            }
-        } else if let Some(lost) = heard.owned("lost") {
-            let (says, lost) = (
-                self.texts.number(heard.text("says")),
-                self.losses.number(&lost),
-            );
-            let is_it = |message: &&mut Message| {
-                (message.from, message.to, message.says) == (from, to, says)
-                    && message.arrives == Some(at)
-                    && message.lost.is_none()
-            };
-            if let Some(message) = self.messages.iter_mut().rev().find(is_it) {
-                message.lost = Some(lost);
-            }
-        }
-    }
-
-    fn record_state(&mut self, at: u64, node: usize, heard: &Fields) {
-        let (up, paused) = (heard.is("up"), heard.is("paused"));
-        let (role, rank) = (heard.owned("role"), heard.number("rank"));
-        let now = NodeState(at, node, up, paused, role, rank);
+    fn record_state(&mut self, now: NodeState) {
+        let node = now.1;
         let before = self.latest.get(&node).map(|place| &self.states[*place]);
         let same = |before: &NodeState| {
             (before.2, before.3, &before.4, before.5) == (now.2, now.3, &now.4, now.5)

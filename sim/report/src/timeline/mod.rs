@@ -105,7 +105,7 @@ pub fn of_work<T, E>(
     work: impl FnOnce() -> Result<T, E>,
     run: impl Fn(&T) -> &Run,
 ) -> Result<(T, String), E> {
-    let (result, mut recording) = events::record(&names(scenario), work);
+    let (result, mut recording) = events::record(&scenario.nodes(), work);
     let result = result?;
     let run = run(&result);
     let subject = Subject::of(run, &recording, run.ended, TimeRange::default());
@@ -162,7 +162,7 @@ fn record(scenario: &dyn Runnable, seed: u64) -> (Run, Recording) {
         options.probe = Some(steps::with_sources(scenario));
         scenario.run_with(seed, options)
     };
-    events::record(&names(scenario), || on_fresh_thread(measured_run))
+    events::record(&scenario.nodes(), || on_fresh_thread(measured_run))
 }
 
 fn names(scenario: &dyn Runnable) -> Vec<String> {

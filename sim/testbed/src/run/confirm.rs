@@ -3,9 +3,8 @@
 use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
 
-use tracing::dispatcher::{Dispatch, with_default};
-
 use super::Run;
+use crate::journal::Listeners;
 
 const DIFFERS: &str = "NOT DETERMINISTIC: a second run of this seed took another course. Usual causes are the instruction `rdrand` in a \
     library, a thread that spins, and a file of this machine that has changed";
@@ -33,7 +32,7 @@ impl Run {
         if self.violations.is_empty() || confirmed().contains(&self.digest) {
             return;
         }
-        let again = with_default(&Dispatch::none(), again);
+        let again = Listeners::none().during(again);
         if again.digest == self.digest && !again.violations.is_empty() {
             confirmed().insert(self.digest);
         } else {

@@ -2,14 +2,13 @@
 
 use netsplit::{NegativeControl, Span};
 
-use crate::world::Observer;
 use crate::world::director::Orders;
 use crate::world::probe::Probe;
 use crate::world::runtime::Backend;
 
 /// Arguments of a run. Only `director`, `control` and `is_noiseless` change its course.
 #[derive(Default)]
-pub struct RunOptions<'a> {
+pub struct RunOptions {
     /// What executes it, unless its scenario can run on one backend only.
     pub backend: Backend,
     /// What its trace shows besides, and where it ends early.
@@ -22,13 +21,11 @@ pub struct RunOptions<'a> {
     pub is_noiseless: bool,
     /// Figures that it gathers.
     pub measures: Measures,
-    /// Is told what happens.
-    pub observer: Option<Observer<'a>>,
     /// Whether its programs run from their start under plain ptrace, where they can damage nothing of netsplit. That is slower.
     pub is_plain: bool,
 }
 
-impl RunOptions<'_> {
+impl RunOptions {
     /// The defaults, on this backend.
     pub fn on(backend: Backend) -> Self {
         RunOptions {

@@ -1,13 +1,12 @@
 //! Runs that measure the [`Pace`] of a system: one without faults, and others in which servers are paused.
 
-use std::sync::{Mutex, PoisonError};
-
 use netsplit::{NodeId, OpKind, SortedMap, Span, Time};
 use netsplit_format::document::Document;
 use toml::{Table, Value};
 
-use super::{Observation, Observed, Progress, Run, RunOptions, Runnable, Stop};
+use super::{Progress, Run, RunOptions, Runnable, Stop};
 use crate::generate::{MANY_KEYS, Pace};
+use crate::journal::{self, Observation, Observed, Observer};
 use crate::scenario::{ScenarioError, Setup, Source};
 use crate::world::runtime::Backend;
 
@@ -31,34 +30,35 @@ fn rounded(span: Span) -> Span {
     Span::nanos(span.as_nanos().next_multiple_of(digit))
 }
 
+/// Collects the changes of roles.
+struct Changes(Vec<Change>);
+
+impl Observer for Changes {
+    fn observe(&mut self, observation: &Observation<'_>) {
+        if let (Observed::Role { role, .. }, Some(node)) = (&observation.what, observation.node) {
+            self.0.push((observation.at, node, *role));
+        }
+    }
+}
+
 /// Makes a run, unless its changes of roles are `enough` before its end.
 fn observe(
     scenario: &dyn Runnable,
     enough: &dyn Fn(&[Change]) -> bool,
 ) -> (Option<Run>, Vec<Change>) {
-    let changes = Mutex::new(Vec::new());
-    let seen = || changes.lock().unwrap_or_else(PoisonError::into_inner);
-    let mut observer = |Observation { at, what, .. }| {
-        if let Observed::Role { node, role } = what {
-            seen().push((at, node, role));
-        }
-    };
-    let options = RunOptions {
-        observer: Some(&mut observer),
-        ..RunOptions::on(Backend::Inline)
-    };
-    let (mut simulation, mut until) = (scenario.start(0, options), Time::ZERO);
-    while !enough(&seen())
-        && matches!(
-            simulation.advance(Stop::Time(until)),
-            Progress::Stopped { .. }
-        )
-    {
+    let mut simulation = scenario.start(0, RunOptions::on(Backend::Inline));
+    let (mut changes, mut until, mut is_stopped) = (Changes(Vec::new()), Time::ZERO, true);
+    while is_stopped && !enough(&changes.0) {
+        let advance = || simulation.advance(Stop::Time(until));
+        let (progress, more) = journal::observe(changes, advance);
+        (is_stopped, changes) = (matches!(progress, Progress::Stopped { .. }), more);
         until += Span::secs(1);
     }
-    let is_enough = enough(&seen());
-    let run = (!is_enough).then(|| simulation.finish());
-    (run, std::mem::take(&mut *seen()))
+    if enough(&changes.0) {
+        return (None, changes.0);
+    }
+    let (run, changes) = journal::observe(changes, || simulation.finish());
+    (Some(run), changes.0)
 }
 
 struct Probe<'a> {

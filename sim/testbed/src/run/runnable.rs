@@ -17,7 +17,7 @@ pub trait Runnable: Send + Sync {
     /// The scenario without the types of its mode.
     fn setup(&self) -> &Setup;
     /// Makes the run of a seed. No step happens before it is advanced or finished.
-    fn start<'a>(&'a self, seed: u64, options: RunOptions<'a>) -> Box<dyn Simulation + 'a>;
+    fn start<'a>(&'a self, seed: u64, options: RunOptions) -> Box<dyn Simulation + 'a>;
 }
 
 impl<M: Mode> Runnable for Scenario<M> {
@@ -25,7 +25,7 @@ impl<M: Mode> Runnable for Scenario<M> {
         &self.setup
     }
 
-    fn start<'a>(&'a self, seed: u64, options: RunOptions<'a>) -> Box<dyn Simulation + 'a> {
+    fn start<'a>(&'a self, seed: u64, options: RunOptions) -> Box<dyn Simulation + 'a> {
         let begin = move |options, runtime| Running::boxed(self, seed, (options, runtime), None);
         simulation::start(self, seed, options, Box::new(begin))
     }
@@ -33,7 +33,7 @@ impl<M: Mode> Runnable for Scenario<M> {
 
 impl dyn Runnable + '_ {
     /// Makes a whole run. A failure of supervised programs counts only if a second run confirms it.
-    pub fn run_with<'a>(&'a self, seed: u64, options: RunOptions<'a>) -> Run {
+    pub fn run_with(&self, seed: u64, options: RunOptions) -> Run {
         // Orders are used up by the first run.
         let confirms = self.setup().program.is_some() && options.director.is_none();
         let again = RunOptions {

@@ -47,13 +47,13 @@ struct WithSessions<M: Mode, F>(Scenario<M>, F);
 
 impl<M: Mode, S: Session<M>, F> Runnable for WithSessions<M, F>
 where
-    F: Fn(&Scenario<M>, u64, &mut RunOptions<'_>) -> S + Send + Sync,
+    F: Fn(&Scenario<M>, u64, &mut RunOptions) -> S + Send + Sync,
 {
     fn setup(&self) -> &Setup {
         &self.0
     }
 
-    fn start<'a>(&'a self, seed: u64, options: RunOptions<'a>) -> Box<dyn Simulation + 'a> {
+    fn start<'a>(&'a self, seed: u64, options: RunOptions) -> Box<dyn Simulation + 'a> {
         let WithSessions(scenario, new_session) = self;
         let begin = move |mut options, runtime| {
             let session = Rc::new(RefCell::new(new_session(scenario, seed, &mut options)));
@@ -72,17 +72,17 @@ impl<M: Mode> Scenario<M> {
     /// Gives each run a session, which `new_session` makes from the seed and the options.
     pub fn with_sessions<S: Session<M>>(
         self,
-        new_session: impl Fn(&Scenario<M>, u64, &mut RunOptions<'_>) -> S + Send + Sync + 'static,
+        new_session: impl Fn(&Scenario<M>, u64, &mut RunOptions) -> S + Send + Sync + 'static,
     ) -> Box<dyn Runnable> {
         Box::new(WithSessions(self, new_session))
     }
 
     /// Makes a whole run on this thread, in a session that the caller can read afterwards.
-    pub fn run_in<'a>(
-        &'a self,
+    pub fn run_in(
+        &self,
         session: &Rc<RefCell<impl Session<M>>>,
         seed: u64,
-        options: RunOptions<'a>,
+        options: RunOptions,
     ) -> Run {
         let _listed = in_progress::begin(&self.source.path, seed);
         let session = SharedSession::of(session);

@@ -30,7 +30,7 @@ pub trait Simulation {
 
 /// Makes the world of a run, on the thread that will execute it.
 pub(super) type Begin<'a> =
-    Box<dyn FnOnce(RunOptions<'a>, Runtime) -> Box<dyn Simulation + 'a> + Send + 'a>;
+    Box<dyn FnOnce(RunOptions, Runtime) -> Box<dyn Simulation + 'a> + Send + 'a>;
 
 /// A call for a simulation that has no world yet.
 type Deferred = Box<dyn FnOnce(&mut dyn Simulation) + Send>;
@@ -40,7 +40,7 @@ struct Started<'a> {
     setup: &'a Setup,
     seed: u64,
     /// What makes the world, until there is one.
-    begin: Option<(Begin<'a>, RunOptions<'a>)>,
+    begin: Option<(Begin<'a>, RunOptions)>,
     world: Option<Box<dyn Simulation + 'a>>,
     /// Calls so far, on a backend that cannot be stopped.
     deferred: Vec<Deferred>,
@@ -50,7 +50,7 @@ struct Started<'a> {
 pub(super) fn start<'a>(
     setup: &'a Setup,
     seed: u64,
-    mut options: RunOptions<'a>,
+    mut options: RunOptions,
     begin: Begin<'a>,
 ) -> Box<dyn Simulation + 'a> {
     // A replay may stand still in a debugger.
@@ -133,12 +133,12 @@ impl<'a, M: Mode> Running<'a, M> {
     pub(super) fn boxed(
         scenario: &'a Scenario<M>,
         seed: u64,
-        (options, runtime): (RunOptions<'a>, Runtime),
+        (options, runtime): (RunOptions, Runtime),
         session: Option<SharedSession<M>>,
     ) -> Box<dyn Simulation + 'a> {
         let mut world = World::new(scenario, seed, runtime);
         let shared = session.as_ref().map(|session| session.state.clone());
-        world.attach(options.probe, options.director, options.observer, shared);
+        world.attach(options.probe, options.director, shared);
         if options.is_noiseless {
             world.leave_out_packet_faults();
         }

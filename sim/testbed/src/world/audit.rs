@@ -5,9 +5,9 @@
 //! the recovery goes on. If the last round still shows one, its reads are the final reads of the run.
 
 use netsplit::{Span, Time};
-use tracing::info;
 
 use super::environment::{EnvEvent, Environment, Processes};
+use crate::journal::{Level, Observed};
 
 /// Shortest wait between two rounds. Each wait is as long as the audit so far, so there are few rounds.
 const FIRST_WAIT: Span = Span::millis(50);
@@ -105,7 +105,10 @@ impl Environment<'_> {
             return true;
         }
         if is_last {
-            info!(target: "world", at = %self.now, "the reads have shown a loss for {took}, so the run ends before a write hides it");
+            let text = format_args!(
+                "the reads have shown a loss for {took}, so the run ends before a write hides it"
+            );
+            self.announce(Observed::Other(Level::INFO), text);
             self.clients.converged = Some(begun.at.since(self.phase_end()));
             self.over = true;
         } else {

@@ -6,7 +6,6 @@ use super::current_step;
 use super::director::Orders;
 use super::environment::{Environment, Processes};
 use super::lookout::Lookout;
-use super::observer::{Observations, Observer};
 use super::probe::Probe;
 use super::runtime::Runtime;
 use crate::panics::{self, Panic};
@@ -67,7 +66,7 @@ pub enum Progress {
 }
 
 /// State of the event loop.
-pub(super) struct Control<'a> {
+pub(super) struct Control {
     pub(super) runtime: Runtime,
     /// The seed without variations.
     seed: u64,
@@ -82,7 +81,6 @@ pub(super) struct Control<'a> {
     pub(super) panic: Option<Panic>,
     pub(super) lookout: Option<Lookout>,
     director: Option<Orders>,
-    observer: Option<Observer<'a>>,
 }
 
 /// Makes a run the one that messages about this thread name, until it is dropped. Several stopped runs can share a thread.
@@ -95,8 +93,8 @@ impl Drop for Entered {
     }
 }
 
-impl<'a> Control<'a> {
-    pub(super) fn new(env: &Environment, seed: u64, runtime: Runtime) -> Control<'a> {
+impl Control {
+    pub(super) fn new(env: &Environment, seed: u64, runtime: Runtime) -> Control {
         Control {
             runtime,
             seed,
@@ -110,7 +108,6 @@ impl<'a> Control<'a> {
             panic: None,
             lookout: env.setup.ends_at_violation.then(Lookout::default),
             director: None,
-            observer: None,
         }
     }
 
@@ -119,12 +116,9 @@ impl<'a> Control<'a> {
         env: &mut Environment,
         probe: Option<Probe>,
         director: Option<Orders>,
-        observer: Option<Observer<'a>>,
     ) {
         env.probe = probe.map(Box::new);
-        env.observations = observer.is_some().then(Observations::default);
-        env.traced |= observer.is_some();
-        (self.director, self.observer) = (director, observer);
+        self.director = director;
     }
 
     pub(super) fn enter(&self, env: &Environment) -> Entered {
@@ -136,19 +130,16 @@ impl<'a> Control<'a> {
 
     /// Whether [`Control::attend`] has anything to do.
     pub(super) fn is_attended(&self) -> bool {
-        self.director.is_some() || self.observer.is_some() || self.lookout.is_some()
+        self.director.is_some() || self.lookout.is_some()
     }
 
-    /// Obeys the director, and tells the observer what is new.
+    /// Obeys the director, and lets the lookout search for a violation.
     pub(super) fn attend(&mut self, env: &mut Environment, nodes: &mut dyn Processes) {
         if let Some(orders) = &self.director {
             env.obey(nodes, orders);
         }
         if let Some(lookout) = self.lookout.as_mut().filter(|_| !env.over) {
             lookout.look(env, nodes);
-        }
-        if let (Some(observer), Some(observations)) = (&mut self.observer, &mut env.observations) {
-            observations.new.drain(..).for_each(observer);
         }
     }
 }

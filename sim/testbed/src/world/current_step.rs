@@ -1,10 +1,13 @@
-//! Time and node of the step that runs on this thread, for the `tracing` events of the code under test, and for a
+//! Time and node of the step that runs on this thread, for what the code in it writes into the journal, and for a
 //! tracer that names its system calls.
 
 use std::cell::Cell;
+use std::fmt;
 use std::sync::OnceLock;
 
 use netsplit::{NodeId, Time};
+
+use crate::journal::{self, Observation, Observed};
 
 thread_local! {
     static STEP: Cell<Option<(Time, NodeId)>> = const { Cell::new(None) };
@@ -52,4 +55,16 @@ pub fn latest() -> (Time, Option<NodeId>) {
 /// The running step. The tasks of a service for madsim run outside of steps.
 pub fn get() -> Option<(Time, NodeId)> {
     STEP.get()
+}
+
+/// Records what happens in the running step, if there is one.
+pub fn record(what: Observed<'_>, text: fmt::Arguments<'_>) {
+    if let Some((at, node)) = get() {
+        journal::record(&Observation {
+            at,
+            node: Some(node),
+            what,
+            text,
+        });
+    }
 }

@@ -8,14 +8,13 @@ use std::hash::Hasher;
 
 use netsplit::{Counterexample, LossyQueue, MachineEvent, NodeId, StreamId, Time, Violation};
 use rustc_hash::FxHasher;
-use tracing::level_filters::LevelFilter;
-use tracing::{debug, info};
 
 use super::client_driver::ClientDriver;
 use super::event_pairs::EventPairCounter;
 use super::goals::GoalProgress;
 use super::node_index::NodeIndex;
 use super::scheduler::ExternalSimulator;
+use crate::journal::Observed;
 use crate::load::{GeneratedOp, Replica};
 use crate::random::{Chance, Draw};
 use crate::setup::{Invocation, Setup};
@@ -28,8 +27,8 @@ use crate::world::net::dns::{DnsResponse, NameService};
 use crate::world::net::network::Network;
 use crate::world::net::streams::{FirstSegment, Streams};
 use crate::world::nodes::any_message::AnyMessage;
-use crate::world::observer::Observations;
 use crate::world::probe::Probe;
+use crate::world::trace::JournalState;
 use netsplit_checkers::fault_log::FaultLog;
 use netsplit_checkers::history::AnyHistory;
 
@@ -262,7 +261,7 @@ pub(crate) struct Environment<'a> {
     pub(crate) is_noisy: bool,
     /// The mistake of a test that has ended the run.
     pub(crate) mistake: Option<String>,
-    pub(crate) observations: Option<Observations>,
+    pub(crate) journal: JournalState,
     pub(crate) log: FaultLog,
     pub(crate) stats: RunStats,
     pub(crate) violations: Vec<Violation>,
@@ -273,7 +272,7 @@ pub(crate) struct Environment<'a> {
     /// The times at which machines have lost power.
     pub(crate) power_losses: Vec<Time>,
     pub(crate) over: bool,
-    /// Whether there is an observer, or a `tracing` subscriber may be active. Otherwise a run skips all traces after a single check.
+    /// Whether the thread that takes the present steps has an observer. Otherwise a run skips the journal after a single check.
     pub(crate) traced: bool,
 }
 
@@ -304,7 +303,7 @@ impl<'a> Environment<'a> {
             probe: None,
             mistake: None,
             is_noisy: setup.network.packet_faults != Default::default(),
-            observations: None,
+            journal: JournalState::default(),
             steps: 0,
             log: FaultLog::new(ids[..servers].to_vec()),
             stats: RunStats {
@@ -326,7 +325,7 @@ impl<'a> Environment<'a> {
             cause: String::new(),
             power_losses: Vec::new(),
             over: false,
-            traced: LevelFilter::current() != LevelFilter::OFF,
+            traced: false,
             zones,
             servers,
             ids,
@@ -433,7 +432,8 @@ impl<'a> Environment<'a> {
         for (id, gauges) in &all {
             let shown = gauges.iter().map(|(name, value)| format!("{name} {value}"));
             let shown: Vec<String> = shown.collect();
-            debug!(target: "world", at = %self.now, node = %id, "metrics: {}", shown.join(", "));
+            let slot = self.node_index.slot(*id);
+            self.debug(slot, format_args!("metrics: {}", shown.join(", ")));
         }
         all
     }
@@ -447,7 +447,8 @@ impl<'a> Environment<'a> {
     /// Reports a violation and ends the run: later violations would only be consequences of this one.
     #[cold]
     pub(crate) fn violate(&mut self, broken: &'static str, cause: &str, evidence: Counterexample) {
-        info!(target: "world", at = %self.now, violation = true, "VIOLATION of {broken}: {evidence}");
+        let text = format_args!("VIOLATION of {broken}: {evidence}");
+        self.announce(Observed::Violation, text);
         self.violations
             .push(Violation::new(broken, self.now, evidence));
         cause.clone_into(&mut self.cause);

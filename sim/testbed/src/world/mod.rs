@@ -11,8 +11,7 @@
 //! `nemesis` binds the targets of a fault to nodes when it is due, begins and ends its action, and logs it for the checkers.
 //! The effect on a message is decided in `net`, and that on a flush or a step in `host`.
 //!
-//! Traces and the timeline page are `tracing` events with structured fields. A run without a subscriber records nothing,
-//! and tracing cannot change a run.
+//! `trace` tells the [`journal`] what happens. A run without an observer records nothing, and an observer cannot change a run.
 
 mod audit;
 mod client_driver;
@@ -30,7 +29,6 @@ mod nemesis;
 mod net;
 mod node_index;
 pub(crate) mod nodes;
-mod observer;
 pub mod probe;
 mod radix_heap;
 mod result;
@@ -67,11 +65,11 @@ use self::nodes::meter::{Meter, Readings};
 use self::nodes::node::Node;
 use self::nodes::probed::Probed;
 use self::nodes::rewrites::Rewrites;
-pub use self::observer::{Observation, Observed, Observer};
 use self::probe::Probe;
 pub use self::result::{RunFacts, RunResult};
 use self::runtime::Runtime;
 use self::scheduler::{Event, Scheduler};
+use crate::journal::{self, Detail};
 use crate::setup::Scenario;
 pub use crate::{faults as fault, faults::target, panics, random, setup::latency};
 
@@ -79,7 +77,7 @@ pub use crate::{faults as fault, faults::target, panics, random, setup::latency}
 pub struct World<'a, M: Mode> {
     env: Environment<'a>,
     nodes: Nodes<'a, M>,
-    control: Control<'a>,
+    control: Control,
 }
 
 impl<M: Mode> Nodes<'_, M> {
@@ -93,7 +91,8 @@ impl<M: Mode> Nodes<'_, M> {
             self.stepping_node = None;
             env.begin(self);
         }
-        let is_attended = until != Stop::End || env.probe.is_some() || control.is_attended();
+        let is_attended =
+            until != Stop::End || env.traced || env.probe.is_some() || control.is_attended();
         let (most_queued, recovers) = (control.most_queued, control.recovers);
         let mut at_this_time = control.events_at_this_time;
         control.attend(env, self);
@@ -144,9 +143,10 @@ impl<M: Mode> Nodes<'_, M> {
             Event::Deliver {
                 from,
                 to,
+                id,
                 bytes,
                 message,
-            } => self.deliver(env, (from, to), bytes, message),
+            } => self.deliver(env, (from, to), (id, bytes), message),
             Event::Segment(segment) => self.deliver_on_stream(env, segment),
             Event::Timer {
                 host,
@@ -220,12 +220,11 @@ impl<'a, M: Mode> World<'a, M> {
         }
     }
 
-    /// Gives it a probe, a director, an observer, and state that its processes share.
+    /// Gives it a probe, a director, and state that its processes share.
     pub(crate) fn attach(
         &mut self,
         probe: Option<Probe>,
         director: Option<Orders>,
-        observer: Option<Observer<'a>>,
         shared: Option<Rc<dyn Any>>,
     ) {
         // The effects of a program come from its host, whose lines would tell nothing.
@@ -233,8 +232,7 @@ impl<'a, M: Mode> World<'a, M> {
             *self.nodes.out.sources() = Some(Vec::new());
         }
         self.nodes.out.share(shared);
-        self.control
-            .attach(&mut self.env, probe, director, observer);
+        self.control.attach(&mut self.env, probe, director);
     }
 
     /// Turns invariants and the recovery phase off, for benchmarks.
@@ -287,6 +285,7 @@ impl<'a, M: Mode> World<'a, M> {
             nodes,
             control,
         } = self;
+        env.traced = journal::wants(Detail::World);
         if env.over {
             return;
         }

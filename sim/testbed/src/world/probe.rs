@@ -2,25 +2,13 @@
 //!
 //! A *step* is one event of the world, counted from 1: a message arrives, a timer fires, a fault begins. The first boots are step 0.
 //! A probe changes no step, so their numbers hold in each repetition.
-//!
-//! | target of the `tracing` event | comes | fields |
-//! |---|---|---|
-//! | [`STEP`] | before each step | `at`, `number` |
-//! | [`SOURCE`] | before the line of a send, a write or an event; for a flush it is the line | `at`, `node`, `place`, `flush` |
-//! | [`STATE`] | after a process has taken a step, and at the end of the run | `at`, `node`, `changes`, `state` |
+//! It adds [`Observed::Source`] and [`Observed::State`] to the journal.
 
 use netsplit::{NodeId, SortedSet, Time};
-use tracing::trace;
 
 use super::environment::Environment;
 use crate::debug_text::DebugText;
-
-/// Target of the events that begin a step.
-pub const STEP: &str = "step";
-/// Target of the events that name the file and line of an effect.
-pub const SOURCE: &str = "source";
-/// Target of the events that show a process and its disk.
-pub const STATE: &str = "state";
+use crate::journal::{self, Observation, Observed};
 
 /// What a repetition of a run does differently.
 #[derive(Clone, Debug, Default)]
@@ -28,8 +16,6 @@ pub const STATE: &str = "state";
 pub struct Probe {
     /// The run ends before the first step that is later.
     pub until: Option<Time>,
-    /// Whether its trace has the beginnings of steps.
-    pub shows_steps: bool,
     /// Whether its trace has the places of effects in the code.
     pub shows_sources: bool,
     /// States that its trace has.
@@ -55,12 +41,15 @@ impl Environment<'_> {
     /// Begins the next step at this time. Returns false if the probe ends the run before it.
     #[inline(never)]
     pub(super) fn begin_probed_step(&self, at: Time) -> bool {
-        let Some(probe) = &self.probe else {
-            return true;
-        };
-        let goes_on = probe.until.is_none_or(|until| at <= until);
-        if goes_on && probe.shows_steps {
-            trace!(target: "step", %at, number = self.steps + 1);
+        let until = self.probe.as_ref().and_then(|probe| probe.until);
+        let goes_on = until.is_none_or(|until| at <= until);
+        if goes_on && self.traced {
+            journal::record(&Observation {
+                at,
+                node: None,
+                what: Observed::Step(self.steps + 1),
+                text: format_args!(""),
+            });
         }
         goes_on
     }
@@ -92,11 +81,15 @@ impl Environment<'_> {
         state: Option<String>,
     ) {
         let changes = texts.map(|(old, new)| DebugText(&old).changes(DebugText(&new)).join("\n"));
-        trace!(target: "state", at = %self.now, node = %self.ids[slot], changes, state);
+        let (changes, state) = (changes.as_deref(), state.as_deref());
+        self.record(slot, Observed::State { changes, state }, format_args!(""));
     }
 
     /// Shows the place of an effect in the code.
     pub(super) fn trace_source(&self, slot: usize, place: &str, flush: bool) {
-        trace!(target: "source", at = %self.now, node = %self.ids[slot], place, flush);
+        self.record(slot, Observed::Source(place), format_args!(""));
+        if flush {
+            self.record(slot, Observed::Flush, format_args!("flushes"));
+        }
     }
 }

@@ -6,6 +6,7 @@ use netsplit::{Incarnation, NodeId, Protocol, Time};
 
 use super::environment::EnvEvent;
 use super::event_queue::EventQueue;
+use crate::journal::MessageId;
 use crate::world::net::network::LinkRule;
 use crate::world::net::streams::FirstSegment;
 
@@ -15,6 +16,7 @@ pub(crate) enum Event<P: Protocol> {
     Deliver {
         from: u32,
         to: u32,
+        id: MessageId,
         /// Size of the message, which can take long to add up.
         bytes: usize,
         message: P::Message,

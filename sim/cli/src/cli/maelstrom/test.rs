@@ -246,7 +246,7 @@ impl<'a> Test<'a> {
         if (sends || receipts) && !interrupt::asked() {
             let scenario = MODE.read(&recorded.source)?;
             interrupt::reported(code);
-            trace::with_layer(NetLog { sends, receipts }, || {
+            trace::observe_repetition(NetLog { sends, receipts }, || {
                 scenario.run_inline(recorded.record.run.seed)
             });
         }

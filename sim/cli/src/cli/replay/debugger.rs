@@ -9,16 +9,12 @@ use std::process::Command;
 
 use miette::Report;
 use netsplit_format::source::shell_words;
+use netsplit_testbed::journal::{Observation, Observed};
 use netsplit_testbed::run::{Run, Runnable};
-use netsplit_testbed::world::probe::{Probe, STEP};
 use netsplit_testbed::world::runtime::Backend;
-use tracing::{Event, Metadata, Subscriber};
-use tracing_subscriber::Layer;
-use tracing_subscriber::layer::Context;
 
 use crate::cli::exit_code::SUCCESS;
 use crate::cli::{in_test, interrupt, print, write};
-use netsplit_report::fields::Fields;
 use netsplit_report::fresh_thread::on_fresh_thread;
 use netsplit_report::steps::{self, Step, Steps};
 use netsplit_report::trace;
@@ -155,35 +151,21 @@ fn run_debugger(place: Option<&str>, program: &[PathBuf]) -> Result<u8, Report> 
 
 /// Makes a run, and raises SIGTRAP before a step.
 pub(super) fn run_with_trap(scenario: &dyn Runnable, seed: u64, step: u64) -> Run {
-    let mut probe = Probe::default();
-    probe.shows_steps = true;
     if step == 0 {
         trap();
     }
-    trace::with_layer(Trap(step), || {
-        on_fresh_thread(|| scenario.run_probed(seed, Backend::Default, &probe))
-    })
+    let observer = move |observation: &Observation<'_>| {
+        if matches!(observation.what, Observed::Step(number) if number == step) {
+            trap();
+        }
+    };
+    let run = || on_fresh_thread(|| scenario.run_traced(seed, Backend::Default));
+    trace::observe_repetition(observer, run).0
 }
 
 fn trap() {
     #[cfg(unix)]
     let _ = signal_hook::low_level::raise(signal_hook::consts::SIGTRAP);
-}
-
-struct Trap(u64);
-
-impl<S: Subscriber> Layer<S> for Trap {
-    fn enabled(&self, metadata: &Metadata<'_>, _: Context<'_, S>) -> bool {
-        metadata.target() == STEP
-    }
-
-    fn on_event(&self, event: &Event<'_>, _: Context<'_, S>) {
-        let mut fields = Fields::default();
-        event.record(&mut fields);
-        if fields.number("number") == Some(self.0) {
-            trap();
-        }
-    }
 }
 
 #[cfg(test)]

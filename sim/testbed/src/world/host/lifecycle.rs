@@ -2,9 +2,9 @@
 
 use netsplit::plural::counted;
 use netsplit::{NodeId, SortedSet, Span, Time};
-use tracing::{debug, info, trace};
 
 use super::machine::Machine;
+use crate::journal::Observed;
 use crate::random::{Key, Purpose};
 use crate::world::digest_tag;
 use crate::world::environment::{EnvEvent, Environment, Processes};
@@ -68,10 +68,16 @@ impl GracefulStops {
 impl Environment<'_> {
     /// Prepares a machine for the boot of its process.
     pub(crate) fn prepare_boot(&mut self, nodes: &mut dyn Processes, slot: usize, records: usize) {
-        let records = self.shows_records().then_some(records);
+        if self.traced {
+            let incarnation = self.machines[slot].incarnation.0;
+            let records = match self.shows_records() {
+                true => format!(", {}", counted(records, "record")),
+                false => String::new(),
+            };
+            let text = format_args!("starts, incarnation {incarnation}{records}");
+            self.record(slot, Observed::Start, text);
+        }
         let machine = &mut self.machines[slot];
-        debug!(target: "world", at = %self.now, node = %machine.id, started = true, "starts, incarnation {}{}", machine.incarnation.0,
-            records.map_or(String::new(), |it| format!(", {}", counted(it, "record"))));
         if machine.incarnation.0 == 0 || machine.powered_off {
             let up = Key::new(self.seed, Purpose::Uptime(slot as u32))
                 .draw(machine.incarnation.0.into());
@@ -100,8 +106,8 @@ impl Environment<'_> {
         reason: &str,
         booting: bool,
     ) {
+        self.info(slot, format_args!("stops: {reason}"));
         let machine = &mut self.machines[slot];
-        info!(target: "world", at = %self.now, node = %machine.id, "stops: {reason}");
         machine.boot_failed |= booting;
         machine.last_stop = Some((self.now, reason.to_owned()));
         // A server that a fault holds down and that is still up was asked to stop.
@@ -155,16 +161,19 @@ impl Environment<'_> {
             self.log_progress(nodes, &[slot], false);
             self.spare_last_write();
         }
-        let shows_records = self.shows_records();
         let machine = &mut self.machines[slot];
         machine.up = false;
         machine.disk_ordinal += 1;
         let draw = machine.disk_draws.draw(machine.disk_ordinal);
         let unflushed = nodes.crash(slot, draw);
-        debug!(target: "world", at = %self.now, node = %machine.id, crashed = true, "goes down{}", match shows_records {
-            true => format!(", {} not flushed", counted(unflushed, "write")),
-            false => String::new(),
-        });
+        if self.traced {
+            let unflushed = match self.shows_records() {
+                true => format!(", {} not flushed", counted(unflushed, "write")),
+                false => String::new(),
+            };
+            self.record(slot, Observed::Crash, format_args!("goes down{unflushed}"));
+        }
+        let machine = &mut self.machines[slot];
         machine.cpu.next_input_at = None;
         machine.cpu.busy_until = Time::ZERO;
         machine.closing.clear();
@@ -233,7 +242,7 @@ impl Environment<'_> {
         }
     }
 
-    /// Traces the state of a process after a step, for the timeline. Transcripts leave it out.
+    /// Records the condition of a process, and its role if that is another one.
     #[inline]
     pub(crate) fn trace_status(&mut self, nodes: &dyn Processes, slot: usize) {
         if self.traced {
@@ -243,17 +252,21 @@ impl Environment<'_> {
 
     #[cold]
     fn emit_status(&mut self, nodes: &dyn Processes, slot: usize) {
-        let machine = &self.machines[slot];
-        let role = || nodes.role(slot).map(|role| self.setup.held(role));
-        trace!(
-            target: "node_state",
-            at = %self.now,
-            node = %machine.id,
-            up = machine.up,
-            paused = machine.pause_faults > 0,
-            role = role().map(|role| role.name),
-            rank = role().map(|role| role.rank),
-        );
-        self.observe_role(slot, &|| nodes.role(slot).map(|(index, _)| index));
+        let (machine, role) = (&self.machines[slot], nodes.role(slot));
+        let held = role.map(|role| self.setup.held(role));
+        let status = Observed::Status {
+            is_up: machine.up,
+            is_paused: machine.pause_faults > 0,
+            role: held.map(|held| (held.name, held.rank)),
+        };
+        self.record(slot, status, format_args!(""));
+        let role = role.map(|(index, _)| index);
+        self.journal.roles.resize(self.ids.len(), None);
+        let former = std::mem::replace(&mut self.journal.roles[slot], role);
+        if former != role {
+            let name = held.map_or("without a role", |held| held.name);
+            let what = Observed::Role { former, role };
+            self.record(slot, what, format_args!("is {name}"));
+        }
     }
 }

@@ -5,10 +5,10 @@ use std::fmt::Display;
 use netsplit::{
     DiskError, FlushId, Host, Incarnation, MachineEvent, NodeId, Span, StreamId, StreamIds, Time,
 };
-use tracing::debug;
 
 use super::clock::Clock;
 use crate::faults::CrashPoint;
+use crate::journal::{self, Level, Observation, Observed};
 use crate::random::{Key, Purpose};
 use crate::setup::Setup;
 
@@ -169,7 +169,12 @@ impl Machine {
 
     #[cold]
     fn trace_failed_write(&self, now: Time, records: &dyn Display, error: DiskError) {
-        debug!(target: "world", at = %now, node = %self.id, part = "disk", "cannot write {records}: {error}");
+        journal::record(&Observation {
+            at: now,
+            node: Some(self.id),
+            what: Observed::Disk(Level::DEBUG),
+            text: format_args!("cannot write {records}: {error}"),
+        });
     }
 
     /// Whether a fault has set a crash point.

@@ -3,7 +3,6 @@
 
 use netsplit::plural::counted;
 use netsplit::{SortedSet, Span};
-use tracing::info;
 
 use super::log_fault::cause_of;
 use crate::faults::FaultAction::{self, *};
@@ -233,7 +232,8 @@ impl Environment<'_> {
             DropQueue(queue, share) => {
                 for slot in each {
                     let lost = nodes.lose_items(slot, queue, share);
-                    info!(target: "world", at = %self.now, node = %self.ids[slot], "loses {} of queue `{queue}`", counted(lost, "item"));
+                    let lost = counted(lost, "item");
+                    self.info(slot, format_args!("loses {lost} of queue `{queue}`"));
                 }
             }
         }
@@ -356,7 +356,10 @@ impl Environment<'_> {
     /// Kills a process that did not stop in time. It is still running: until then the fault has only prevented restarts.
     pub(crate) fn kill_after_timeout(&mut self, nodes: &mut dyn Processes, slot: usize) {
         if self.machines[slot].up {
-            info!(target: "world", at = %self.now, node = %self.ids[slot], "is killed, because it did not stop in time");
+            self.info(
+                slot,
+                format_args!("is killed, because it did not stop in time"),
+            );
             self.crash(nodes, slot, false);
         }
     }

@@ -21,17 +21,17 @@ mod starts;
 pub(super) mod watch;
 
 use netsplit::{SortedMap, Span, SpanRange, Time};
-use tracing::info;
 
 pub use self::count::{FaultCount, StruckRepetition};
 use self::record::node_names;
 pub use self::record::{FaultPart, FaultRecord};
 use crate::faults::target::{Candidates, Few, Target};
 use crate::faults::{Category, EventTrigger, Fault, FaultAction, FaultSpec};
+use crate::journal::Observed;
 use crate::random::Stream;
 use crate::setup::Setup;
+use crate::world::digest_tag;
 use crate::world::environment::{EnvEvent, Environment, Processes};
-use crate::world::{Observed, digest_tag};
 
 /// Interval at which a fault without a matching target tries again.
 const TARGET_RETRY: Span = Span::millis(5);
@@ -412,7 +412,7 @@ impl Environment<'_> {
     fn add_record(&mut self, fault: usize, text: String, parts: Vec<FaultPart>) {
         let is_step = self.schedule.faults[fault].is_step();
         let what = if is_step { "STEP" } else { "FAULT" };
-        info!(target: "world", at = %self.now, fault = true, "{what} {text}");
+        self.announce(Observed::Fault, format_args!("{what} {text}"));
         self.schedule.records.push(FaultRecord {
             at: self.now,
             text,
@@ -457,13 +457,15 @@ impl Environment<'_> {
         if !is_traced && !matches!(category, Category::Down(_)) {
             let names = node_names([&self.part_record(&groups, self.now, self.now)]);
             let text = this.kind.describe(&names);
-            info!(target: "world", at = %self.now, fault = true, "{} {text}", if on { "FAULT" } else { "HEAL" });
+            let what = if on { "FAULT" } else { "HEAL" };
+            self.announce(Observed::Fault, format_args!("{what} {text}"));
         }
         self.add_to_digest(digest_tag::FAULT | u64::from(on), fault as u32, part as u32);
-        self.observe(Observed::Fault {
+        let what = Observed::FaultPart {
             fault: self.schedule.faults[fault].spec,
             is_on: on,
-        });
+        };
+        self.announce(what, format_args!(""));
         self.apply(nodes, (fault, part), &groups, on);
         if category == Category::Instant {
             self.schedule.faults[fault].affected = true;

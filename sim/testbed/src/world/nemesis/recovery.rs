@@ -3,9 +3,9 @@
 //! TigerBeetle's liveness mode does the same.
 
 use netsplit::{NodeId, SortedMap, Time};
-use tracing::info;
 
 use super::{FaultRecord, actions::Healing};
+use crate::journal::Observed;
 use crate::random::{Draw, Key, Purpose};
 pub use crate::setup::RecoveryScope;
 use crate::world::environment::{EnvEvent, Environment, Processes};
@@ -22,7 +22,7 @@ impl Environment<'_> {
             .collect();
         match self.setup.calm {
             RecoveryScope::All => {
-                info!(target: "world", at = %self.now, recovery = true, "the fault phase is over")
+                self.announce(Observed::Recovery, format_args!("the fault phase is over"));
             }
             RecoveryScope::Core | RecoveryScope::CoreOneWay => {
                 let others = match names.len() < self.servers {
@@ -30,7 +30,7 @@ impl Environment<'_> {
                     false => "since all servers are needed",
                 };
                 let text = format!("the fault phase is over for {}, {others}", names.join(" "));
-                info!(target: "world", at = %self.now, recovery = true, "{text}");
+                self.announce(Observed::Recovery, format_args!("{text}"));
                 self.schedule.records.push(FaultRecord {
                     at: self.now,
                     text,
@@ -131,7 +131,6 @@ impl Environment<'_> {
 
     /// Breaks a server that is up, and returns its new state in words.
     fn break_one(&mut self, nodes: &mut dyn Processes, slot: usize, draw: Draw) -> &'static str {
-        let id = self.ids[slot];
         let others = (0..self.machines.len()).filter(|other| *other != slot);
         let others: Vec<usize> = others.collect();
         let ways = if self.setup.calm == RecoveryScope::CoreOneWay {
@@ -141,27 +140,27 @@ impl Environment<'_> {
         };
         match draw.below(ways) {
             0 => {
-                info!(target: "world", at = %self.now, node = %id, "crashes for good");
+                self.info(slot, format_args!("crashes for good"));
                 self.crash(nodes, slot, true);
                 "down"
             }
             1 => {
-                info!(target: "world", at = %self.now, node = %id, "is paused for good");
+                self.info(slot, format_args!("is paused for good"));
                 self.pause(nodes, slot, true);
                 "paused"
             }
             3 => {
-                info!(target: "world", at = %self.now, node = %id, "receives nothing any more");
+                self.info(slot, format_args!("receives nothing any more"));
                 self.cut(nodes, &others, &[slot], true);
                 "unable to receive"
             }
             4 => {
-                info!(target: "world", at = %self.now, node = %id, "sends nothing any more");
+                self.info(slot, format_args!("sends nothing any more"));
                 self.cut(nodes, &[slot], &others, true);
                 "unable to send"
             }
             _ => {
-                info!(target: "world", at = %self.now, node = %id, "is partitioned for good");
+                self.info(slot, format_args!("is partitioned for good"));
                 self.cut(nodes, &[slot], &others, true);
                 self.cut(nodes, &others, &[slot], true);
                 "partitioned"

@@ -3,17 +3,13 @@
 use netsplit::{SortedMap, Time};
 use std::collections::VecDeque;
 
-use tracing::{debug, trace};
-
-use super::network::HEADERS;
+use super::network::{Delivery, HEADERS};
 use crate::world::environment::{Environment, Processes};
 use crate::world::nodes::any_message::AnyMessage;
 
 /// Message on a clogged link.
 #[derive(Clone)]
 pub(crate) struct HeldMessage {
-    /// Time of the step that sent it.
-    pub(crate) step_at: Time,
     /// Time at which it leaves the sender's processor, which can be after the end of the clog.
     pub(crate) sent_at: Time,
     pub(crate) message: AnyMessage,
@@ -68,9 +64,8 @@ impl Environment<'_> {
             clog.messages.push_back(held);
             self.clogs.waiting += 1;
         } else {
-            self.trace_release(held.step_at);
-            let (id, to) = (self.ids[from], self.ids[to]);
-            debug!(target: "world", at = %self.now, node = %id, %to, kind = message.name(), says = %message, lost = "queue full", "-> {to}, queue full: {message}");
+            let id_and_kind = (message.id(), message.name());
+            self.trace_delivery((from, to), id_and_kind, message, Delivery::QueueFull);
         }
     }
 
@@ -84,16 +79,10 @@ impl Environment<'_> {
                 {
                     self.clog(from, to, held);
                 } else {
-                    self.trace_release(held.step_at);
                     nodes.send_message(self, self.now.max(held.sent_at), from, to, held.message);
                 }
             }
         }
         self.continue_streams(nodes);
-    }
-
-    /// Tells the timeline that the next traced message is one that a clog has held. Transcripts leave it out.
-    fn trace_release(&self, sent: Time) {
-        trace!(target: "clog", at = %self.now, %sent);
     }
 }

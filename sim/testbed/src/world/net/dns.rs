@@ -6,7 +6,6 @@
 //! broken in the recovery phase stays removed.
 
 use netsplit::{Host, Incarnation, NodeId, SortedSet, Span, SpanRange};
-use tracing::{debug, trace};
 
 use crate::faults::DnsFault;
 use crate::random::{Key, Purpose};
@@ -139,7 +138,7 @@ impl Environment<'_> {
     /// Starts a lookup of a process.
     #[cold]
     pub(crate) fn resolve(&mut self, nodes: &mut dyn Processes, slot: usize) {
-        trace!(target: "world", at = %self.now, node = %self.ids[slot], "looks up the servers");
+        self.trace(slot, format_args!("looks up the servers"));
         let lookups = &mut self.dns.lookups[slot];
         *lookups += 1;
         let draw = Key::new(self.seed, Purpose::Resolver(slot as u32)).draw(*lookups);
@@ -214,7 +213,7 @@ impl Environment<'_> {
         } else {
             names.join(" ")
         };
-        debug!(target: "world", at = %self.now, node = %self.ids[slot], "lookup returns {names}");
+        self.debug(slot, format_args!("lookup returns {names}"));
         self.add_to_digest(digest_tag::LOOKUP, slot as u32, servers.len() as u32);
         servers.iter().for_each(|server| {
             self.add_to_digest(digest_tag::LOOKUP, slot as u32, server.number())

@@ -16,12 +16,12 @@ mod failures;
 mod stream;
 
 use netsplit::{CloseReason, NodeId, StreamId, Time};
-use tracing::{debug, trace};
 
 pub(crate) use self::stream::FirstSegment;
 use self::stream::{Direction, QueuedSegment, Segment, Stream, Transport};
 pub use self::stream::{INITIAL_RTO, MAX_RTO, MIN_RTO, StreamStall};
 use super::stream_table::StreamTable;
+use crate::journal::{Fate, Observed};
 use crate::random::Draw;
 use crate::world::digest_tag;
 use crate::world::environment::{EnvInput, Environment, Processes};
@@ -68,7 +68,7 @@ fn window_exceeded(node: NodeId, id: StreamId, bytes: u32, credit: u32) -> ! {
 impl Environment<'_> {
     /// Opens a stream for a process.
     pub(crate) fn open_stream(&mut self, nodes: &mut dyn Processes, slot: usize, id: StreamId) {
-        debug!(target: "world", at = %self.now, node = %self.ids[slot], "opens {id} to {}", id.to);
+        self.debug(slot, format_args!("opens {id} to {}", id.to));
         let stream = Stream {
             ends: [slot, self.node_index.slot(id.to)],
             open: [true, false],
@@ -107,12 +107,15 @@ impl Environment<'_> {
 
     #[cold]
     fn trace_push(&mut self, slot: usize, id: StreamId, message: &AnyMessage) {
-        let node = self.ids[slot];
-        if self.stream_at(slot, id).is_some() {
-            trace!(target: "world", at = %self.now, node = %node, to = %id.other(node), kind = message.name(), says = %message, stream = %id, "-> {id}: {message}");
-        } else {
-            trace!(target: "world", at = %self.now, node = %node, "-> {id}, which is closed: {message}");
+        if self.stream_at(slot, id).is_none() {
+            return self.trace(slot, format_args!("-> {id}, which is closed: {message}"));
         }
+        let what = Observed::Send {
+            message: message.with_peer(id.other(self.ids[slot])),
+            kind: message.name(),
+            fate: Fate::OnStream,
+        };
+        self.record(slot, what, format_args!("-> {id}: {message}"));
     }
 
     /// Closes a stream for a process, and drops its queued inputs.
@@ -120,7 +123,7 @@ impl Environment<'_> {
         self.machines[slot].closing.retain(|other| *other != id);
         nodes.drop_stream_inputs(slot, id);
         if self.stream_at(slot, id).is_some() {
-            debug!(target: "world", at = %self.now, node = %self.ids[slot], "closes {id}");
+            self.debug(slot, format_args!("closes {id}"));
             self.close_end(nodes, slot, id, CloseReason::Finished);
         }
     }
@@ -287,7 +290,13 @@ impl Environment<'_> {
         id: StreamId,
         message: AnyMessage,
     ) {
-        trace!(target: "world", at = %self.now, node = %self.ids[to], from = %self.ids[from], stream = %id, "<- {id}: {message}");
+        if self.traced {
+            let what = Observed::Arrival {
+                message: message.with_peer(self.ids[from]),
+                loss: None,
+            };
+            self.record(to, what, format_args!("<- {id}: {message}"));
+        }
         nodes.dispatch_env_input(self, to, EnvInput::Arrived(id, message));
     }
 
@@ -335,7 +344,7 @@ impl Environment<'_> {
                     self.streams.all.remove(id);
                 }
                 self.machines[slot].streams.retain(|other| *other != id);
-                debug!(target: "world", at = %self.now, node = %self.ids[slot], "{id} is closed: {why}");
+                self.debug(slot, format_args!("{id} is closed: {why}"));
                 self.notify_end(nodes, slot, id, EnvInput::Closed(id, why));
             }
         }

@@ -3,18 +3,22 @@
 use std::any::Any;
 use std::fmt::{self, Display};
 
-use netsplit::{Kinds, Size};
+use netsplit::{Kinds, NodeId, Size};
+
+use crate::journal::{self, MessageId};
 
 /// Message of any protocol.
 trait Message: Display + Any + Send + Sync {
     /// Name of the kind.
     fn name(&self) -> &'static str;
+    /// Its id in the journal.
+    fn id(&self) -> MessageId;
     /// A copy in a box of its own.
     fn copy(&self) -> Box<dyn Message>;
 }
 
-/// Content of a box; `None` while the box is empty.
-struct Content<T>(Option<T>);
+/// Content of a box: a message, or `None` while the box is empty, and its id.
+struct Content<T>(Option<T>, MessageId);
 
 impl<T: Display> Display for Content<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -24,7 +28,11 @@ impl<T: Display> Display for Content<T> {
 
 impl<T: Clone + Kinds + Display + Any + Send + Sync> Message for Content<T> {
     fn copy(&self) -> Box<dyn Message> {
-        Box::new(Content(self.0.clone()))
+        Box::new(Content(self.0.clone(), self.1))
+    }
+
+    fn id(&self) -> MessageId {
+        self.1
     }
 
     fn name(&self) -> &'static str {
@@ -62,6 +70,7 @@ pub(crate) struct AnyMessage {
 impl AnyMessage {
     #[inline]
     pub(crate) fn new<T: Clone + Kinds + Size + Display + Send + Sync + 'static>(
+        id: MessageId,
         message: T,
         boxes: &mut Boxes<T>,
     ) -> AnyMessage {
@@ -69,9 +78,10 @@ impl AnyMessage {
         let message = match boxes.0.pop() {
             Some(mut empty) => {
                 empty.0 = Some(message);
+                empty.1 = id;
                 empty
             }
-            None => Box::new(Content(Some(message))),
+            None => Box::new(Content(Some(message), id)),
         };
         AnyMessage {
             kind,
@@ -89,6 +99,17 @@ impl AnyMessage {
     /// Name of the kind.
     pub(crate) fn name(&self) -> &'static str {
         self.message.name()
+    }
+
+    /// Its id in the journal.
+    pub(crate) fn id(&self) -> MessageId {
+        self.message.id()
+    }
+
+    /// The message for the journal, with the other end of its link.
+    pub(crate) fn with_peer(&self, peer: NodeId) -> journal::Message<'_> {
+        let (id, content) = (self.id(), self);
+        journal::Message { id, peer, content }
     }
 
     /// Unboxes the message.

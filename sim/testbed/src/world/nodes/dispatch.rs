@@ -1,11 +1,11 @@
 //! Dispatch of an event to its process: at once, or when the host is neither paused nor busy.
 
 use netsplit::{DiskError, Incarnation, Input, Kinds, Mode, Size, Time};
-use tracing::debug;
 
 use super::Nodes;
 use super::node::QueuedInput;
 use crate::faults::CrashPoint;
+use crate::journal::MessageId;
 use crate::world::digest_tag;
 use crate::world::environment::Environment;
 use crate::world::host::timers::TimerEvent;
@@ -18,7 +18,7 @@ impl<M: Mode> Nodes<'_, M> {
         &mut self,
         env: &mut Environment,
         (from, to): (u32, u32),
-        bytes: usize,
+        (id, bytes): (MessageId, usize),
         message: M::Message,
     ) {
         let size_and_kind = (bytes as u64) << 8 | message.kind() as u64;
@@ -26,7 +26,7 @@ impl<M: Mode> Nodes<'_, M> {
         let (sender, slot) = (from as usize, to as usize);
         let cut = env.network.is_cut(sender, slot);
         if env.traced {
-            env.trace_arrival(sender, slot, cut, &message);
+            env.trace_arrival((sender, slot), id, &message, cut);
         }
         if cut || !env.machines[slot].up {
             return;
@@ -223,10 +223,9 @@ impl Environment<'_> {
     #[cold]
     pub(crate) fn corrupt_message(&mut self, from: usize, to: usize) {
         self.add_to_digest(digest_tag::CORRUPT_MESSAGE, from as u32, to as u32);
-        let machine = &self.machines[to];
-        if machine.up {
+        if self.machines[to].up {
             let sender = self.ids[from];
-            debug!(target: "world", at = %self.now, node = %machine.id, "drops a corrupt message from {sender}");
+            self.debug(to, format_args!("drops a corrupt message from {sender}"));
         }
     }
 }

@@ -6,7 +6,6 @@ use std::fmt::{Debug, Display};
 use std::hash::{Hash, Hasher};
 
 use netsplit::{DiskError, Effect, FlushId, Input, Kinds, Mode, NodeId, Size, StreamId, Time};
-use tracing::debug;
 
 use super::Nodes;
 use super::any_message::AnyMessage;
@@ -14,7 +13,7 @@ use super::node::OutwardEffect;
 use super::participant::Participant;
 use crate::faults::CrashPoint;
 use crate::faults::world_event::WorldEvent;
-use crate::world::Observed;
+use crate::journal::{MessageId, Observed};
 use crate::world::current_step;
 use crate::world::digest_tag;
 use crate::world::environment::{EnvEvent, Environment, Processes, Traffic};
@@ -265,12 +264,13 @@ impl<M: Mode> Nodes<'_, M> {
             self.watch_send(env, slot, to, &message);
         }
         let (kind, bytes) = (message.kind(), message.size());
-        if let Some(sent_at) = self.begin_send(env, (slot, |_| to), kind, bytes) {
+        if let Some(sent_at) = self.begin_send(env, slot, kind, bytes) {
             let Some(receiver) = env.node_index.find(to) else {
                 no_such_receiver(env.ids[slot], M::Message::KINDS[kind], to)
             };
             env.stats.receivers.write_u32(receiver as u32);
-            self.put_on_link(env, sent_at, (slot, receiver), (kind, bytes), message);
+            let id = env.journal.last_message.advance();
+            self.put_on_link(env, (id, sent_at), (slot, receiver), (kind, bytes), message);
         }
     }
 
@@ -279,9 +279,10 @@ impl<M: Mode> Nodes<'_, M> {
         if env.watch.is_some() {
             self.watch_send(env, slot, stream.other(env.ids[slot]), &message);
         }
-        let message = AnyMessage::new(message, &mut self.boxes);
+        let id = env.journal.last_message.advance();
+        let message = AnyMessage::new(id, message, &mut self.boxes);
         let (kind, bytes) = (message.kind as usize, message.bytes as usize);
-        if let Some(sent_at) = self.begin_send(env, (slot, |me| stream.other(me)), kind, bytes) {
+        if let Some(sent_at) = self.begin_send(env, slot, kind, bytes) {
             stream.hash(&mut env.stats.receivers);
             env.push(self, slot, stream, sent_at, message);
         }
@@ -293,7 +294,7 @@ impl<M: Mode> Nodes<'_, M> {
     fn begin_send(
         &mut self,
         env: &mut Environment,
-        (slot, receiver): (usize, impl FnOnce(NodeId) -> NodeId),
+        slot: usize,
         kind: usize,
         bytes: usize,
     ) -> Option<Time> {
@@ -303,8 +304,6 @@ impl<M: Mode> Nodes<'_, M> {
         }
         if env.traced {
             self.trace_source(env, slot, false);
-            let (from, to) = (env.ids[slot], receiver(env.ids[slot]));
-            env.observe(Observed::Sent { from, to, kind });
         }
         let sent: &mut Traffic = counter(&mut env.stats.messages, kind, M::Message::KINDS);
         sent.messages += 1;
@@ -317,7 +316,7 @@ impl<M: Mode> Nodes<'_, M> {
     pub(crate) fn put_on_link(
         &mut self,
         env: &mut Environment,
-        sent_at: Time,
+        (id, sent_at): (MessageId, Time),
         (sender, receiver): (usize, usize),
         (kind, bytes): (usize, usize),
         message: M::Message,
@@ -328,11 +327,11 @@ impl<M: Mode> Nodes<'_, M> {
         match delivery {
             // The common case: it copies the message less often than `execute_delivery` does.
             Delivery::Arrives(at, None) if !env.traced => {
-                self.schedule_delivery(at, (sender, receiver), bytes, message);
+                self.schedule_delivery(at, (sender, receiver), (id, bytes), message);
             }
             _ => {
                 let (link, kind_and_size) = ((sender, receiver), (kind, bytes));
-                self.execute_delivery(env, (sent_at, delivery), link, kind_and_size, message);
+                self.execute_delivery(env, (id, sent_at, delivery), link, kind_and_size, message);
             }
         }
     }
@@ -342,13 +341,14 @@ impl<M: Mode> Nodes<'_, M> {
         &mut self,
         at: Time,
         (sender, receiver): (usize, usize),
-        bytes: usize,
+        (id, bytes): (MessageId, usize),
         message: M::Message,
     ) {
         let (from, to) = (sender as u32, receiver as u32);
         let event = move || Event::Deliver {
             from,
             to,
+            id,
             bytes,
             message,
         };
@@ -360,29 +360,25 @@ impl<M: Mode> Nodes<'_, M> {
     fn execute_delivery(
         &mut self,
         env: &mut Environment,
-        (sent_at, delivery): (Time, Delivery),
+        (id, sent_at, delivery): (MessageId, Time, Delivery),
         (sender, receiver): (usize, usize),
         (kind, bytes): (usize, usize),
         message: M::Message,
     ) {
         if env.traced {
             let label = (M::EXTRAS.message_label)(&message);
-            env.trace_delivery(
-                sender,
-                receiver,
-                label.as_deref().unwrap_or(M::Message::KINDS[kind]),
-                &message,
-                delivery,
-            );
+            let kind = label.as_deref().unwrap_or(M::Message::KINDS[kind]);
+            env.trace_delivery((sender, receiver), (id, kind), &message, delivery);
         }
         let (from, to) = (sender as u32, receiver as u32);
         match delivery {
             Delivery::Arrives(at, again) => {
                 if let Some(again) = again {
                     env.log.message_duplicated(env.ids[sender], env.now);
-                    self.schedule_delivery(again, (sender, receiver), bytes, message.clone());
+                    let duplicate = (env.journal.last_message.advance(), bytes);
+                    self.schedule_delivery(again, (sender, receiver), duplicate, message.clone());
                 }
-                self.schedule_delivery(at, (sender, receiver), bytes, message);
+                self.schedule_delivery(at, (sender, receiver), (id, bytes), message);
             }
             Delivery::Corrupt(at) => {
                 let event = || Event::Env(EnvEvent::CorruptMessage { from, to });
@@ -390,9 +386,8 @@ impl<M: Mode> Nodes<'_, M> {
             }
             Delivery::Clogged => {
                 let held = HeldMessage {
-                    step_at: env.now,
                     sent_at,
-                    message: AnyMessage::new(message, &mut self.boxes),
+                    message: AnyMessage::new(id, message, &mut self.boxes),
                 };
                 env.clog(sender, receiver, held);
             }
@@ -457,10 +452,7 @@ impl Environment<'_> {
         *count += 1;
         self.stats.goals.add(&kinds[kind], goals);
         self.stats.event_pairs.add(self.now, kind);
-        if self.traced {
-            debug!(target: "note", at = %self.now, %node, "{note}");
-            self.observe(Observed::Event { node, kind });
-        }
+        self.record(slot, Observed::Event(kind), format_args!("{note}"));
         self.add_to_digest(digest_tag::PROTOCOL_EVENT, slot as u32, kind as u32);
         if self.schedule.has_triggers() {
             self.event_happened(nodes, slot, kind);

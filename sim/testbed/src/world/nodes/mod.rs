@@ -104,7 +104,7 @@ impl<M: Mode> Nodes<'_, M> {
             self.watch_input(env, slot, &input);
         }
         if env.traced {
-            self.before_probed_step(env, slot, &input);
+            self.before_probed_step(env, slot);
         }
         if self.all[slot].process.is_none() {
             return;
@@ -297,9 +297,9 @@ impl<M: Mode> Processes for Nodes<'_, M> {
         let Some(damage) = M::EXTRAS.damage else {
             return message;
         };
-        let mut message = message.unbox(&mut self.boxes);
+        let (id, mut message) = (message.id(), message.unbox(&mut self.boxes));
         damage(&mut message, bits);
-        AnyMessage::new(message, &mut self.boxes)
+        AnyMessage::new(id, message, &mut self.boxes)
     }
 
     #[inline]
@@ -363,8 +363,8 @@ impl<M: Mode> Processes for Nodes<'_, M> {
         message: AnyMessage,
     ) {
         let kind_and_size = (message.kind as usize, message.bytes as usize);
-        let message = message.unbox(&mut self.boxes);
-        self.put_on_link(env, sent_at, (from, to), kind_and_size, message);
+        let (id, message) = (message.id(), message.unbox(&mut self.boxes));
+        self.put_on_link(env, (id, sent_at), (from, to), kind_and_size, message);
     }
 
     fn invoke(

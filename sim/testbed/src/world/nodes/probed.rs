@@ -3,12 +3,11 @@
 use std::fmt::{Display, Write as _};
 
 use netsplit::plural::counted;
-use netsplit::{Damage, Effect, Input, Kinds, Mode};
+use netsplit::{Damage, Effect, Mode};
 
 use super::Nodes;
 use super::participant::Participant;
 use crate::debug_text::DebugText;
-use crate::world::Observed;
 use crate::world::environment::Environment;
 
 const DOWN: &str = "the process is down";
@@ -31,21 +30,7 @@ impl<M: Mode> Nodes<'_, M> {
     }
 
     #[cold]
-    pub(super) fn before_probed_step(
-        &mut self,
-        env: &mut Environment,
-        slot: usize,
-        input: &Input<M>,
-    ) {
-        let to = env.ids[slot];
-        let received = match input {
-            Input::Delivered(from, message) => Some((*from, message.kind())),
-            Input::Arrived(stream, message) => Some((stream.other(to), message.kind())),
-            _ => None,
-        };
-        if let Some((from, kind)) = received {
-            env.observe(Observed::Received { from, to, kind });
-        }
+    pub(super) fn before_probed_step(&mut self, env: &Environment, slot: usize) {
         let is_wanted = env.wanted_state(slot).0;
         self.probed.before = is_wanted.then(|| self.process_text(slot)).flatten();
     }

@@ -1,7 +1,6 @@
 //! Operations that run inside a server ([`Site`]).
 
 use netsplit::{Input, Mode, NodeClass, NodeId, OpId, Outcome, Site};
-use tracing::debug;
 
 use super::Nodes;
 use crate::faults::world_event::WorldEvent;
@@ -82,7 +81,7 @@ impl Environment<'_> {
         let draws = Key::new(self.seed ^ SITE_DRAWS, Purpose::Workload(client as u32));
         let place = draws.draw(op.0.into()).below(able.len().max(1) as u64);
         let slot = *able.get(place as usize)?;
-        debug!(target: "world", at = %self.now, node = %self.ids[slot], "runs {op}");
+        self.debug(slot, format_args!("runs {op}"));
         self.clients.hosted.insert(op, (slot, client));
         Some(slot)
     }

@@ -1,7 +1,6 @@
 //! Logs the views of a membership protocol.
 
 use netsplit::{Mode, NodeId};
-use tracing::debug;
 
 use super::Nodes;
 use super::participant::Participant;
@@ -34,9 +33,10 @@ impl Environment<'_> {
         let known = self.log.views.of(machine.id).len();
         self.log.views.record(machine.id, shown);
         let changed = self.log.views.of(machine.id).get(known);
-        if let Some(alive) = changed.and_then(|it| it.alive.as_ref()) {
-            let names = || Vec::from_iter(alive.iter().map(NodeId::to_string)).join(" ");
-            debug!(target: "world", at = %self.now, node = %machine.id, "holds alive: [{}]", names());
+        let alive = changed.and_then(|shown| shown.alive.as_ref());
+        if let Some(alive) = alive.filter(|_| self.traced) {
+            let names = Vec::from_iter(alive.iter().map(NodeId::to_string)).join(" ");
+            self.debug(slot, format_args!("holds alive: [{names}]"));
         }
     }
 }

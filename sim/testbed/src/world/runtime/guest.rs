@@ -26,6 +26,7 @@ use netsplit::{NodeId, Protocol};
 use tokio::sync::mpsc::UnboundedSender;
 
 use super::task::{PendingEvent, task};
+use crate::journal::MessageId;
 use crate::random::Chance;
 use crate::world::net::network::LinkFault;
 use crate::world::scheduler::Event;
@@ -286,6 +287,7 @@ impl<P: Protocol> Mailbox<P> {
             let event: Event<P> = Event::Deliver {
                 from,
                 to,
+                id: MessageId::default(),
                 bytes: netsplit::Size::size(&message),
                 message,
             };

@@ -37,9 +37,9 @@ mod task;
 use std::thread;
 
 use netsplit::Span;
-use tracing::dispatcher::{Dispatch, get_default, with_default};
 
 use super::scheduler::ExternalSimulator;
+use crate::journal::Listeners;
 pub use crate::setup::Backend;
 use crate::setup::Setup;
 use crate::world::net::network::NetworkSetup;
@@ -177,7 +177,7 @@ impl Runtime {
     }
 }
 
-/// Runs `work` with the chosen backend, on a fresh OS thread unless that is [`Backend::Inline`]. The `tracing` subscriber of this thread is active there too.
+/// Runs `work` with the chosen backend, on a fresh OS thread unless that is [`Backend::Inline`]. The [`Listeners`] of this thread are active there too.
 ///
 /// The thread is fresh because a madsim runtime seeds thread-local state: hash seeds and task ids.
 ///
@@ -219,12 +219,12 @@ fn on_backend(
     if backend == Backend::Inline {
         return work(Runtime::plain());
     }
-    let listener = get_default(Dispatch::clone);
+    let listeners = Listeners::of_this_thread();
     thread::scope(|scope| {
         let run = thread_builder()
             .name(format!("seed-{seed}"))
             .spawn_scoped(scope, || {
-                with_default(&listener, || run_on(seed, backend, network, work));
+                listeners.during(|| run_on(seed, backend, network, work));
             });
         let run = run.expect("a system that cannot start a thread cannot run a simulation");
         run.join()

@@ -83,7 +83,7 @@ impl Environment<'_> {
         }
         let slot = stream.ends[end];
         stream.directions[end].truncate(0);
-        debug!(target: "world", at = %now, node = %self.ids[slot], "{id} times out");
+        self.debug(slot, format_args!("{id} times out"));
         self.close_end(nodes, slot, id, CloseReason::Reset);
         nodes.notify(self, slot, MachineEvent::TimedOut(id));
         self.notify_end(nodes, slot, id, EnvInput::Closed(id, CloseReason::Reset));
@@ -200,8 +200,8 @@ impl Environment<'_> {
     }
 
     fn reset_stream(&mut self, nodes: &mut dyn Processes, id: StreamId, draw: Draw) {
-        let name = id.opener;
-        debug!(target: "world", at = %self.now, node = %name, "{id} is reset");
+        let opener = self.node_index.slot(id.opener);
+        self.debug(opener, format_args!("{id} is reset"));
         for direction in 0..2 {
             self.lose_suffix(
                 id,
