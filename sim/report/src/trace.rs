@@ -326,8 +326,14 @@ fn target_and_level(what: &Observed<'_>) -> Option<(&'static str, Level)> {
         Start | Crash | Invocation(..) | Completion(..) | FileLoss { .. } => {
             ("world", Level::DEBUG)
         }
-        Send { fate, .. } if matches!(fate, Fate::Lost(_)) => ("world", Level::DEBUG),
-        Arrival { loss, .. } if loss == Some(Loss::Cut) => ("world", Level::DEBUG),
+        Send {
+            fate: Fate::Lost(_),
+            ..
+        } => ("world", Level::DEBUG),
+        Arrival {
+            loss: Some(Loss::Cut),
+            ..
+        } => ("world", Level::DEBUG),
         Send { .. } | Arrival { .. } | Timer => ("world", Level::TRACE),
         Write | FileChange { .. } | Rename { .. } | Flush => ("world", Level::TRACE),
         FlushEnd { level, .. } | Disk(level) | Other(level) => ("world", level),
