@@ -290,7 +290,7 @@ pub mod modes {
     }
 }
 
-/// One run of a scenario. It can be stopped, and continued as it was or with other random values.
+/// One run of a scenario. It can be stopped and forked, and continued as it was or with other random values.
 ///
 /// ```
 /// # #[cfg(feature = "modes")] {
@@ -301,6 +301,9 @@ pub mod modes {
 /// let scenario = modes::read(&modes::SHIPPED, &Source::new("raft.toml", text)).expect("it is valid");
 /// let mut simulation = scenario.start(7, RunOptions::default());
 /// assert!(matches!(simulation.advance(Stop::Step(100)), Progress::Stopped { step: 100, .. }));
+/// let mut fork = simulation.fork();
+/// fork.vary(1);
+/// assert_eq!(fork.finish().verdict(), Verdict::Holds);
 /// assert_eq!(simulation.finish().verdict(), Verdict::Holds);
 /// # }
 /// ```

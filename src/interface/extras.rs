@@ -1,5 +1,7 @@
 //! What few modes declare, as one value with defaults.
 
+use std::fmt;
+
 use crate::bench_profile::ClusterSize;
 use crate::generator::Theme;
 use crate::mode::{Action, Conditions, Mode, NodeClass};
@@ -71,6 +73,39 @@ pub struct Extras<M: Mode> {
     /// Damages a message by some random bits, so that its receiver notices. With it, one in eight of the segments that `corrupt` of a
     /// `flaky_link` hits passes the checksum of TCP. Default none: all are lost, and sent again.
     pub damage: Option<fn(&mut M::Message, u64)>,
+    /// Lets a fork of a run clone the processes and the invariants: `Some(Cloning::CLONE)`. That makes `replay --when` faster.
+    /// Default none: a fork repeats the run from its start.
+    pub cloning: Option<Cloning<M>>,
+}
+
+/// The functions that clone the state of a mode, for [`Extras::cloning`].
+///
+/// A clone must behave as its original would, whatever the original does later. So the two must not share anything that changes, such
+/// as the content of an `Rc<RefCell<T>>` or the number of references behind a `Weak`.
+#[non_exhaustive]
+pub struct Cloning<M: Mode> {
+    /// Clones a server.
+    pub server: fn(&M::Server) -> M::Server,
+    /// Clones a client.
+    pub client: fn(&M::Client) -> M::Client,
+    /// Clones the invariants, with what they remember of the run.
+    pub invariants: fn(&M::Invariants) -> M::Invariants,
+}
+
+impl<M: Mode<Server: Clone, Client: Clone, Invariants: Clone>> Cloning<M> {
+    /// The functions of [`Clone`].
+    pub const CLONE: Cloning<M> = Cloning {
+        server: Clone::clone,
+        client: Clone::clone,
+        invariants: Clone::clone,
+    };
+}
+
+// A derive would ask for `M::Invariants: Debug`.
+impl<M: Mode> fmt::Debug for Cloning<M> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Cloning")
+    }
 }
 
 /// The key of an option, with what is wrong and what would be right.
@@ -117,6 +152,7 @@ impl<M: Mode> Extras<M> {
         disk_text: None,
         has_kernel: false,
         damage: None,
+        cloning: None,
     };
 }
 

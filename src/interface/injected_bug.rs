@@ -28,6 +28,37 @@ pub trait Bug<P: Process>: Send {
     ) {
         process.step(now, input, out);
     }
+
+    /// A clone with the present state, if the bug is [`Cloneable`].
+    #[doc(hidden)]
+    fn try_clone(&self) -> Option<Box<dyn Bug<P>>> {
+        None
+    }
+}
+
+/// Marks a bug whose state a fork of a run may clone: see [`Extras::cloning`](crate::Extras::cloning). A bug without state needs no mark.
+/// With any other bug, a fork repeats the run from its start.
+#[derive(Clone, Debug)]
+pub struct Cloneable<B>(pub B);
+
+impl<P: Process, B: Bug<P> + Clone + 'static> Bug<P> for Cloneable<B> {
+    fn boot(&mut self, disk: &mut Found<P>) {
+        self.0.boot(disk);
+    }
+
+    fn step(
+        &mut self,
+        process: &mut P,
+        now: Now,
+        input: Input<P::Protocol>,
+        out: &mut Outbox<P::Protocol>,
+    ) {
+        self.0.step(process, now, input, out);
+    }
+
+    fn try_clone(&self) -> Option<Box<dyn Bug<P>>> {
+        Some(Box::new(self.clone()))
+    }
 }
 
 impl<P, F> Bug<P> for F
@@ -73,6 +104,16 @@ pub struct RespondsToRetries<P: Process> {
     is_response: fn(&<P::Protocol as Protocol>::Message) -> bool,
     /// Whether the last response to a client was lost.
     lost: SortedMap<NodeId, bool>,
+}
+
+// A derive would ask for `P: Clone`.
+impl<P: Process> Clone for RespondsToRetries<P> {
+    fn clone(&self) -> Self {
+        RespondsToRetries {
+            is_response: self.is_response,
+            lost: self.lost.clone(),
+        }
+    }
 }
 
 impl<P: Process> RespondsToRetries<P> {
@@ -178,7 +219,8 @@ impl<P: Process> InjectedBug<P> {
 macro_rules! bugs {
     (@row responds_to_retries => $is_response:expr) => {
         $crate::InjectedBug::responds_to_retries(|| {
-            Box::new($crate::injected_bug::RespondsToRetries::new($is_response))
+            let bug = $crate::injected_bug::RespondsToRetries::new($is_response);
+            Box::new($crate::injected_bug::Cloneable(bug))
         })
     };
     (@row $name:ident: $about:literal => $bug:expr) => {

@@ -37,7 +37,7 @@ pub mod violation;
 
 pub use bench_profile::BenchProfile;
 pub use custom_guarantee::{ClientHistory, ClientOperation, CustomGuarantee, Judgement};
-pub use extras::Extras;
+pub use extras::{Cloning, Extras};
 pub use failure_detector::Membership;
 pub use generator::GeneratorConfig;
 pub use host::Host;

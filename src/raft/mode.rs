@@ -7,7 +7,7 @@ use netsplit::process::Config;
 use netsplit::recovery::majority;
 use netsplit::replication::Tracker;
 use netsplit::{
-    Action, AnswerTimeout, Cluster, Extras, FaultModel, GeneratorConfig, Guarantee, Mode,
+    Action, AnswerTimeout, Cloning, Cluster, Extras, FaultModel, GeneratorConfig, Guarantee, Mode,
     NodeClass, NodeId, OpKind, Operation, ServerFault, Span,
 };
 
@@ -68,6 +68,7 @@ impl Mode for Raft {
         themes: generator::THEMES,
         bench: generator::BENCH,
         validate: Options::validate,
+        cloning: Some(Cloning::CLONE),
         ..Extras::DEFAULT
     };
 

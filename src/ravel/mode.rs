@@ -7,8 +7,8 @@ use netsplit::process::Config;
 use netsplit::recovery::majority;
 use netsplit::replication::Tracker;
 use netsplit::{
-    AnswerTimeout, Cluster, Extras, FaultModel, GeneratorConfig, Guarantee, Mode, NodeClass,
-    NodeId, OpKind, Operation, ServerFault, Span,
+    AnswerTimeout, Cloning, Cluster, Extras, FaultModel, GeneratorConfig, Guarantee, Mode,
+    NodeClass, NodeId, OpKind, Operation, ServerFault, Span,
 };
 use netsplit_common::availability;
 use raft::Raft;
@@ -93,6 +93,7 @@ impl Mode for Ravel {
         themes: generator::THEMES,
         bench: generator::BENCH,
         validate: Options::validate,
+        cloning: Some(Cloning::CLONE),
         ..Extras::DEFAULT
     };
 

@@ -6,8 +6,8 @@ use netsplit::process::Config;
 use netsplit::recovery::majority;
 use netsplit::replication::Tracker;
 use netsplit::{
-    AnswerTimeout, Cluster, Conditions, CustomGuarantee, Extras, FaultModel, GeneratorConfig,
-    Guarantee, Mode, NodeClass, NodeId, OpKind, Operation, ServerFault, Span,
+    AnswerTimeout, Cloning, Cluster, Conditions, CustomGuarantee, Extras, FaultModel,
+    GeneratorConfig, Guarantee, Mode, NodeClass, NodeId, OpKind, Operation, ServerFault, Span,
 };
 use netsplit_common::availability;
 
@@ -81,6 +81,7 @@ impl Mode for SessionData {
         bench: generator::BENCH,
         validate: Options::check,
         option_warnings,
+        cloning: Some(Cloning::CLONE),
         ..Extras::DEFAULT
     };
 

@@ -7,8 +7,8 @@ use netsplit::process::Config;
 use netsplit::recovery::majority;
 use netsplit::replication::Tracker;
 use netsplit::{
-    AnswerTimeout, Cluster, Extras, FaultModel, GeneratorConfig, Guarantee, Mode, NodeClass,
-    NodeId, Operation, ServerFault, Span,
+    AnswerTimeout, Cloning, Cluster, Extras, FaultModel, GeneratorConfig, Guarantee, Mode,
+    NodeClass, NodeId, Operation, ServerFault, Span,
 };
 use netsplit_common::availability::with_operators;
 
@@ -77,6 +77,7 @@ impl Mode for SiblingQuorum {
         validate: Options::validate,
         note_named_server,
         option_warnings: warnings::of_options,
+        cloning: Some(Cloning::CLONE),
         ..Extras::DEFAULT
     };
 

@@ -6,8 +6,8 @@ use netsplit::process::Config;
 use netsplit::recovery::majority;
 use netsplit::replication::Tracker;
 use netsplit::{
-    AnswerTimeout, Cluster, Conditions, Extras, FaultModel, GeneratorConfig, Guarantee, Mode,
-    NodeClass, NodeId, OpKind, Operation, ServerFault, Span,
+    AnswerTimeout, Cloning, Cluster, Conditions, Extras, FaultModel, GeneratorConfig, Guarantee,
+    Mode, NodeClass, NodeId, OpKind, Operation, ServerFault, Span,
 };
 
 use super::client::Client;
@@ -97,6 +97,7 @@ impl Mode for StickySession {
         validate: Options::check,
         needed_disks,
         option_warnings,
+        cloning: Some(Cloning::CLONE),
         ..Extras::DEFAULT
     };
 

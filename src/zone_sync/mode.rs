@@ -5,8 +5,8 @@ use netsplit::injected_bug::InjectedBug;
 use netsplit::process::Config;
 use netsplit::replication::Tracker;
 use netsplit::{
-    Cluster, Extras, FaultModel, GeneratorConfig, Guarantee, Mode, NodeClass, NodeId, OpKind,
-    Operation, ServerFault, Span, View,
+    Cloning, Cluster, Extras, FaultModel, GeneratorConfig, Guarantee, Mode, NodeClass, NodeId,
+    OpKind, Operation, ServerFault, Span, View,
 };
 
 use super::client::Client;
@@ -105,6 +105,7 @@ impl Mode for ZoneSync {
                 frame.damage(bits);
             }
         }),
+        cloning: Some(Cloning::CLONE),
         ..Extras::DEFAULT
     };
 

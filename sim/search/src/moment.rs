@@ -1,13 +1,13 @@
 //! The moment of loss: the step from which on most continuations of a failing run fail too.
 //!
-//! A point of the curve repeats the run up to a step, and goes on with other draws, several times. The search begins with evenly spaced
+//! A point of the curve forks the run at a step several times, and each fork goes on with other draws. The search begins with evenly spaced
 //! points, and then always halves the interval in which the share of failures rises most.
 
 use std::cmp::Reverse;
 use std::ops::ControlFlow;
 
 use netsplit::{SortedMap, Span, Time};
-use netsplit_testbed::run::{Run, RunOptions, Runnable, Stop};
+use netsplit_testbed::run::{Progress, Run, RunOptions, Runnable, Simulation, Stop};
 use netsplit_testbed::world::probe::Probe;
 
 use super::crew::Crew;
@@ -113,6 +113,14 @@ fn horizon(scenario: &dyn Runnable, run: &Run) -> Option<Time> {
     (until < run.origin + scenario.fault_phase()).then_some(until)
 }
 
+/// Time at which continuations without a [`horizon`] are checked for the run's violation of linearizability, if it has one. Those that
+/// show it by then need neither the rest of their fault phase nor their recovery.
+fn early_check(scenario: &dyn Runnable, run: &Run) -> Option<Time> {
+    let first = run.violations.first()?;
+    (first.broken == "linearizable" && horizon(scenario, run).is_none())
+        .then(|| first.at + first.at.since(Time::ZERO) / 8)
+}
+
 /// Default budget of runs, for continuations that have about so many events.
 pub fn usual_runs(scenario: &dyn Runnable, run: &Run, last_step: u64) -> u64 {
     let events = horizon(scenario, run).map_or(run.events, |_| last_step + last_step / 8);
@@ -149,36 +157,58 @@ impl Search<'_> {
 
     /// Adds a point, unless the search is interrupted meanwhile.
     fn measure(&self, curve: &mut Curve, step: u64) {
-        let (drops_faults, until) = (curve.drops_faults, horizon(self.scenario, self.run));
-        let broken = self.run.violations.first().map(|it| it.broken);
-        let fails = |variant: usize| {
-            let (mut options, mut probe) = (RunOptions::default(), Probe::default());
-            probe.until = until;
-            options.probe = Some(probe);
-            let mut simulation = self.scenario.start(self.run.seed, options);
-            simulation.advance(Stop::Step(step));
-            simulation.vary(variant as u64 + 1);
+        let (tried, drops_faults) = (curve.tried, curve.drops_faults);
+        // A stopped run stays on its thread, so each thread makes one, and forks it for its share of the salts.
+        let shares = self.threads.clamp(1, tried as usize);
+        let work = |share: usize| {
+            let salts = (share as u64 + 1..=tried).step_by(shares);
+            self.continuations(step, &Vec::from_iter(salts), drops_faults)
+        };
+        let mut all = Vec::new();
+        in_order_until(self.is_interrupted, shares, shares, work, |failures| {
+            all.extend(failures);
+            ControlFlow::Continue(())
+        });
+        curve.runs += all.len() as u64;
+        if all.len() as u64 == tried {
+            let failed = all.iter().filter(|fails| **fails).count();
+            curve.failed.insert(step, failed as u64);
+        }
+    }
+
+    /// Continues the run from a step with each salt, until the search is interrupted, and returns whether each continuation fails.
+    fn continuations(&self, step: u64, salts: &[u64], drops_faults: bool) -> Vec<bool> {
+        let Some((last, others)) = salts.split_last() else {
+            return Vec::new();
+        };
+        let (mut options, mut probe) = (RunOptions::default(), Probe::default());
+        probe.until = horizon(self.scenario, self.run);
+        options.probe = Some(probe);
+        let mut stopped = self.scenario.start(self.run.seed, options);
+        stopped.advance(Stop::Step(step));
+        let broken = self.run.violations.first().map(|first| first.broken);
+        let fails = |mut simulation: Box<dyn Simulation + '_>, salt: u64| {
+            simulation.vary(salt);
             if drops_faults {
                 simulation.drop_later_faults();
             }
+            if let Some(at) = early_check(self.scenario, self.run)
+                && let Progress::Stopped { .. } = simulation.advance(Stop::Time(at))
+                && simulation.violates_linearizability()
+            {
+                return true;
+            }
             let run = simulation.finish();
-            run.violations.iter().any(|it| Some(it.broken) == broken)
+            let mut violations = run.violations.iter();
+            violations.any(|violation| Some(violation.broken) == broken)
         };
-        let (mut done, mut failed) = (0, 0);
-        in_order_until(
-            self.is_interrupted,
-            curve.tried as usize,
-            self.threads,
-            fails,
-            |fails| {
-                (done, failed) = (done + 1, failed + u64::from(fails));
-                ControlFlow::Continue(())
-            },
-        );
-        curve.runs += done;
-        if done == curve.tried {
-            curve.failed.insert(step, failed);
+        let others = others.iter().take_while(|_| !(self.is_interrupted)());
+        let mut failures = Vec::from_iter(others.map(|salt| fails(stopped.fork(), *salt)));
+        // The last needs no fork, which would cost a whole prefix in a mode without clones.
+        if !(self.is_interrupted)() {
+            failures.push(fails(stopped, *last));
         }
+        failures
     }
 }
 

@@ -44,13 +44,12 @@ pub(crate) struct Bridge {
 impl Bridge {
     pub(crate) fn start(start: DriverStart, mode: TestMode) -> Bridge {
         let (clients, servers): (Vec<_>, _) = start.addresses.keys().partition(|it| it.is_client());
-        let (mut out, options, orders) = (Outbox::new(), mode.service_options(), start.orders);
-        out.share(Some(Rc::new(RefCell::new(TestRun::new(
-            mode,
-            orders,
-            start.seed,
-            Default::default(),
-        )))));
+        let (mut out, options) = (Outbox::new(), mode.service_options());
+        let run = TestRun {
+            orders: start.orders,
+            ..TestRun::new(mode, start.seed, Default::default())
+        };
+        out.share(Some(Rc::new(RefCell::new(run))));
         (*out.boot_seed(), *out.client_count()) = (start.seed, clients.len() as u32);
         *out.stream_ids() = StreamIds::new(start.me);
         let (config, life) = (

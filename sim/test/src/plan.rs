@@ -350,7 +350,7 @@ impl AnyMode for TestMode {
             ..Limits::default()
         };
         Ok(scenario.with_sessions(move |scenario, seed, options| {
-            let mut run = TestRun::new(mode.clone(), options.orders(), seed, limits);
+            let mut run = TestRun::new(mode.clone(), seed, limits);
             if let Measures::Load { .. } = options.measures {
                 let replicas = scenario
                     .servers

@@ -42,6 +42,10 @@ pub(crate) struct TestRun {
 }
 
 impl Session<Async<Planned>> for TestRun {
+    fn orders(&self) -> Option<Orders> {
+        Some(self.orders.clone())
+    }
+
     fn export(
         &mut self,
         scenario: &Scenario<Async<Planned>>,
@@ -61,13 +65,13 @@ impl Session<Async<Planned>> for TestRun {
 }
 
 impl TestRun {
-    pub(crate) fn new(mode: TestMode, orders: Orders, seed: u64, limits: Limits) -> TestRun {
+    pub(crate) fn new(mode: TestMode, seed: u64, limits: Limits) -> TestRun {
         // The world has the purposes from 0 on, one for each client.
         let draws = Key::new(seed, Purpose::Workload(u32::MAX)).stream();
         TestRun {
             calls: (Calls::new(&mode.service_options(), limits), draws),
             mode,
-            orders,
+            orders: Orders::default(),
             reports: Reports::default(),
             changes_of_roles: 0,
             observers: None,

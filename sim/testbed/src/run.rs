@@ -1,6 +1,6 @@
 //! Running a scenario under one seed.
 //!
-//! A [`Runnable`] starts a [`Simulation`], which can be stopped and continued, and finishes as a [`Run`].
+//! A [`Runnable`] starts a [`Simulation`], which can be stopped, forked and continued, and finishes as a [`Run`].
 
 mod cause;
 pub mod claims;

@@ -26,7 +26,7 @@ pub(super) struct RegisterHistory {
 /// State that was accepted with one ballot.
 pub(super) struct Proposal {
     /// The state, as long as a disk, a server or a message has it. It has a record of each client, so all states of a long run would
-    /// take gigabytes.
+    /// take gigabytes. A clone of a run would keep the states of its original alive, so the mode has no [`netsplit::Cloning`].
     held: Weak<RegisterState<Content>>,
     /// First server that accepted it.
     by: NodeId,

@@ -8,7 +8,7 @@ use crate::kv::Response;
 use crate::{Config, Damage, Incarnation, Input, NodeId, Now, OpId, Outbox, Outcome, Process};
 
 /// The server of a [`KvMode`]: it turns inputs into [events](Event).
-#[derive(Hash, Debug)]
+#[derive(Clone, Hash, Debug)]
 pub struct KvServer<P: KvProtocol> {
     pub(super) state: P,
     config: Arc<Config<KvMode<P>>>,
@@ -87,7 +87,7 @@ impl<P: KvProtocol> Process for KvServer<P> {
 }
 
 /// The client of a [`KvMode`]: it sends each request once, and stays with a server as long as that responds.
-#[derive(Hash, Debug)]
+#[derive(Clone, Hash, Debug)]
 pub struct KvClient<P: KvProtocol> {
     config: Arc<Config<KvMode<P>>>,
     /// Index of its server, before the remainder is taken.

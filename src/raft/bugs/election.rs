@@ -74,7 +74,7 @@ pub(super) fn never_campaigns(server: &mut Server, now: Now, input: In, out: &mu
 }
 
 /// Formats a wiped disk again, with the records of its first start.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct ForgetsThatItWasWiped(Option<Found<Server>>);
 
 impl Bug<Server> for ForgetsThatItWasWiped {
@@ -86,6 +86,7 @@ impl Bug<Server> for ForgetsThatItWasWiped {
     }
 }
 
+#[derive(Clone)]
 pub(super) struct StaleTransferTarget(
     pub(super) Option<super::super::leader_transfer::TransferTarget>,
 );
@@ -138,7 +139,7 @@ pub(super) fn forgets_vote_at_step_down(server: &mut Server, now: Now, input: In
 }
 
 /// Appends one more write after the heartbeat of a newer leader has deposed it, as an entry of the newer term.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct AppendsInNewerTerm {
     /// The term of the heartbeat.
     deposed_by: Option<Term>,

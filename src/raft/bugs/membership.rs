@@ -66,7 +66,7 @@ pub(super) fn counts_itself_when_removed(server: &mut Server, now: Now, input: I
 
 /// Keeps the servers sorted by the last entry that each has accepted, and commits what the first ones have that are a quorum. A
 /// server that has accepted uncommitted entries already stays in its place when it accepts more.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct CountsUnsortedServers {
     term: Term,
     members: Members,
@@ -134,7 +134,7 @@ impl Bug<Server> for CountsUnsortedServers {
 }
 
 /// The newest membership so far, with its index.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct KeepsATruncatedMembership((Index, Members));
 
 impl Bug<Server> for KeepsATruncatedMembership {
@@ -180,7 +180,7 @@ pub(super) fn any_message_resets_election_timer(
 /// leader takes late acknowledgements of deleted entries for new ones.
 ///
 /// A leader tells a server that it is removed by a message that no correct server sends: [`Message::TimeoutNow`] of term 0.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct DeletesLogWhenRemoved {
     /// The flush that completes the deletion. The server restarts then.
     deletion: Option<FlushId>,

@@ -115,7 +115,7 @@ pub(super) fn keeps_conflicting_entry_at_snapshot(
 }
 
 /// Uses the members of its first start after a restart, if the entry of the newest membership is compacted away.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct RestartsWithInitialMembers(Option<Members>);
 
 impl Bug<Server> for RestartsWithInitialMembers {

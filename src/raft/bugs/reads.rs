@@ -58,7 +58,7 @@ pub(super) fn lease_after_failed_transfer(server: &mut Server, now: Now, input: 
 }
 
 /// Votes right after a restart, although the leader that it heard before may hold a lease.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct VotesRightAfterRestart {
     has_started: bool,
 }

@@ -71,7 +71,7 @@ fn session(client: NodeId, life: Incarnation) -> Session {
 
 /// Clients with a pending request at this leader. The set is not cleared when the leader steps down. If the same server is
 /// elected again, it ignores these clients for good.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct IgnoresClientAfterReelection(SortedSet<NodeId>);
 
 impl Bug<Server> for IgnoresClientAfterReelection {
@@ -91,7 +91,7 @@ impl Bug<Server> for IgnoresClientAfterReelection {
     }
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct StarvesClients(FavoriteClient);
 
 impl Bug<Server> for StarvesClients {

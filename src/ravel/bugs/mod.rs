@@ -7,7 +7,7 @@ mod shared;
 
 use std::sync::Arc;
 
-use netsplit::injected_bug::{Bug, FavoriteClient, InjectedBug};
+use netsplit::injected_bug::{Bug, Cloneable, FavoriteClient, InjectedBug};
 use netsplit::kv::{self, Revision};
 use netsplit::{Effect, Input, Now, Process};
 use raft::membership::ServerSet;
@@ -29,7 +29,7 @@ pub(super) static ALL: &[InjectedBug<Server>] = netsplit::bugs! {
     reads_after_handoff: "a leader keeps the data of shards that it has handed over, and answers reads from it",
     answers_early: "a leader acknowledges a write before a majority has it",
     bootstraps_alone: "a replica that creates a cluster with others takes itself for the only initial member",
-    starves_clients: "an admin ignores clients while one with a lower id is active" => StarvesClients::default(),
+    starves_clients: "an admin ignores clients while one with a lower id is active" => Cloneable(StarvesClients::default()),
     admin::removes_cluster_before_migration: "an admin removes a cluster that is to be dissolved before its shards have migrated",
     admin::repeats_operator_requests: "an admin does not record which request of an operator it has applied, and applies a repeated one again",
     admin::reuses_cluster_numbers: "an admin gives a new cluster the number of a dissolved one",
@@ -215,7 +215,7 @@ fn bootstraps_alone(server: &mut Server, now: Now, mut input: In, out: &mut Out)
     server.step(now, input, out);
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct StarvesClients(FavoriteClient);
 
 impl Bug<Server> for StarvesClients {

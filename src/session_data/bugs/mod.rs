@@ -11,7 +11,7 @@ mod stores;
 mod subscribers;
 mod v5;
 
-use netsplit::injected_bug::InjectedBug;
+use netsplit::injected_bug::{Cloneable, InjectedBug};
 
 use super::message::Message;
 use super::server::Server;
@@ -30,10 +30,10 @@ pub(super) static ALL: &[InjectedBug<Server>] = netsplit::bugs! {
     stores::assumes_push_delivered: "a session server treats a push as acknowledged as soon as it is sent",
     stores::misses_disconnect: "a session server ignores closed client connections",
     stores::reuses_slot_epoch: "a meta leader assigns a slot to another data server without a new leader epoch",
-    accepts_old_tables: "a data server goes back to the first slot table that it received" => stores::AcceptsOldTables::default(),
+    accepts_old_tables: "a data server goes back to the first slot table that it received" => Cloneable(stores::AcceptsOldTables::default()),
     stores::unbounded_queue: "a session server's write queue has no bound",
     stores::retries_with_old_epochs: "a session server sends failed batches again to the previous leader",
-    stops_comparing: "a data server never compares again with a session server that left a comparison unanswered" => subscribers::StopsComparing::default(),
+    stops_comparing: "a data server never compares again with a session server that left a comparison unanswered" => Cloneable(subscribers::StopsComparing::default()),
     subscribers::never_scans: "a session server does not compare versions, so a lost notification is never made up for",
     subscribers::refuses_registrations: "a session server refuses registrations beyond the fifth, though its queue has room",
     subscribers::closes_live_connections: "a session server closes client connections after half the interval of their keep-alives",
@@ -54,7 +54,7 @@ pub(super) static ALL: &[InjectedBug<Server>] = netsplit::bugs! {
     registrations::removes_renewed_registrations: "a session server removes all registrations of a client when its previous connection closes",
     registrations::unsubscribes_others: "a session server removes a second subscriber with each closed connection",
     registrations::keeps_subscribers: "a session server keeps the subscriptions of closed connections",
-    records_newest_version: "a session server takes the newest version for received when the push of an older one is acknowledged" => registrations::RecordsNewestVersion::default(),
+    records_newest_version: "a session server takes the newest version for received when the push of an older one is acknowledged" => Cloneable(registrations::RecordsNewestVersion::default()),
     slots::serves_after_first_session: "a new leader serves a slot after it has compared with a single session server",
     slots::stops_after_first_reply: "a data server ends a comparison after the first reply, although more follow",
     slots::follower_never_compares: "a follower does not copy what its leader holds",

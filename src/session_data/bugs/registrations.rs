@@ -137,7 +137,7 @@ pub(super) fn keeps_subscribers(server: &mut Server, now: Now, input: In, out: &
 }
 
 /// Records the newest version of a service as received when a push is acknowledged, and not the version that was pushed.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct RecordsNewestVersion(SortedMap<CallId, (StreamId, Key)>);
 
 impl Bug<Server> for RecordsNewestVersion {

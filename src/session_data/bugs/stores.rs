@@ -271,7 +271,7 @@ pub(super) fn reuses_slot_epoch(server: &mut Server, now: Now, input: In, out: &
 }
 
 /// Keeps the first slot table that the data server received.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct AcceptsOldTables(Option<Arc<SlotTable>>);
 
 impl Bug<Server> for AcceptsOldTables {

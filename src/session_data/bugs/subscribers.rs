@@ -11,7 +11,7 @@ use super::super::server::Server;
 use super::shared::{In, Out, drop_messages, session};
 
 /// The comparison that timed out counts as pending for ever, as in Nacos (alibaba/nacos#1665).
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct StopsComparing {
     pending: SortedMap<CallId, NodeId>,
     abandoned: SortedSet<NodeId>,

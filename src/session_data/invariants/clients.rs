@@ -12,11 +12,11 @@ use super::super::session::Session;
 
 /// Spot checks: with each step of a session server, one registration and one subscription of one of its clients. All of
 /// them at each step would take most of a run's time.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct SpotChecks(SortedMap<NodeId, Cursor>);
 
 /// Position of the spot checks at one session server. It passes all clients for one service, and then the next service.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Cursor {
     connection: Option<StreamId>,
     service: u32,

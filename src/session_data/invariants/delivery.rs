@@ -11,7 +11,7 @@ use super::super::ids::{CallId, ProcessId, SlotId};
 use super::super::session::Session;
 
 /// Calls between one data process and session servers.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Calls {
     /// Last call of each session process whose batch was applied, by slot.
     applied: SortedMap<(SlotId, ProcessId), CallId>,

@@ -16,7 +16,7 @@ use super::super::server::Server;
 use super::super::slot_table::{ServerList, SlotAssignment, SlotTable};
 
 /// Checks of meta leaders, with their history of the run.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct MetaLeaders {
     /// Process that led each term.
     terms: SortedMap<u32, ProcessId>,

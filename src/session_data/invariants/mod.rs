@@ -76,7 +76,7 @@ netsplit::invariants! {
 
 /// Checkers of all invariants, with their history of the run.
 #[doc = invariant_table!()]
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct SessionDataInvariants {
     /// Stores of the data servers at their last steps.
     last_seen: SortedMap<NodeId, Option<Box<DataServerView>>>,
@@ -94,7 +94,7 @@ pub struct SessionDataInvariants {
 }
 
 /// State of a data server at its last step.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct DataServerView {
     incarnation: Incarnation,
     table: Epoch,
@@ -103,7 +103,7 @@ struct DataServerView {
 }
 
 /// State of a slot at the last step.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct SlotView {
     leader_epoch: Epoch,
     held: SortedMap<RegisterId, StoredRegistration>,

@@ -7,7 +7,7 @@ use super::super::ids::{ProcessId, RegisterId};
 use super::super::store::StoredRegistration;
 
 /// Session process that each client connection leads to: a client process numbers its connections.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct ConnectionOwners(SortedMap<(NodeId, Incarnation, u32), ProcessId>);
 
 impl ConnectionOwners {

@@ -15,11 +15,11 @@ use super::super::session::{AnsweredComparison, Session};
 const SERVICES_PER_STEP: usize = 8;
 
 /// Checks of session servers, with their history of the run.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct SessionServers(SortedMap<ProcessId, History>);
 
 /// History of one session process.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct History {
     /// For each slot, the highest leader epoch that has compared it.
     compared: SortedMap<SlotId, Epoch>,

@@ -11,13 +11,13 @@ pub(super) struct Mark(u64);
 
 /// Newest stamps of each registration: now at each data server, and at any of them before each [`Mark`]. A mark takes constant time,
 /// where a copy would take time for all registrations of all clients that ever ran.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct StoredStamps {
     services: KeyMap<SortedMap<(NodeId, Incarnation), Registration>>,
     last_mark: Mark,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Registration {
     by_server: Vec<(NodeId, Stamp)>,
     /// Newest stamp of all servers after each mark, until the next one; only for marks after which it has risen.

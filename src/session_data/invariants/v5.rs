@@ -7,7 +7,7 @@ use netsplit::{Incarnation, NodeId, SortedMap, SortedSet};
 use super::super::v5::data::V5Data;
 
 /// Services that each data server had at its last step.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct V5Servers(SortedMap<NodeId, (Incarnation, SortedSet<Key>)>);
 
 impl V5Servers {

@@ -75,7 +75,7 @@ pub(super) fn promotes_unrecorded_copy(
 }
 
 /// Activates an incomplete copy when it is fenced.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct PromotesBeforeReplayEnds {
     /// End of the last replay.
     end: Option<(CopyId, Position)>,

@@ -86,7 +86,7 @@ pub(super) fn skips_first_replayed_update(
 }
 
 /// Puts each removed backup on the list again.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct KeepsFinishedRemovals {
     removals: Vec<NodeId>,
 }

@@ -1,6 +1,6 @@
 //! Injected bugs, by the role that they are in.
 
-use netsplit::injected_bug::InjectedBug;
+use netsplit::injected_bug::{Cloneable, InjectedBug};
 
 use super::message::{Message, Payload};
 use super::server::Server;
@@ -17,7 +17,7 @@ mod shared;
 pub(super) static ALL: &[InjectedBug<Server>] = netsplit::bugs! {
     primary::answers_before_the_quorum: "a primary responds to an update before a quorum of its backups has confirmed it",
     primary::counts_half: "a primary accepts what half of its backups have confirmed, rounded down",
-    counts_older_oks: "a primary counts confirmations that it received in an earlier epoch" => primary::CountsOlderOks::default(),
+    counts_older_oks: "a primary counts confirmations that it received in an earlier epoch" => Cloneable(primary::CountsOlderOks::default()),
     primary::counts_itself_early: "a primary counts its own copy before the flush is done",
     primary::commits_old_epochs_by_counting: "a primary accepts entries of earlier epochs when a quorum has them",
     primary::counts_while_syncing: "a primary counts a joining node before its copy is complete",
@@ -30,7 +30,7 @@ pub(super) static ALL: &[InjectedBug<Server>] = netsplit::bugs! {
     backup::loses_copy_flush: "a joining node reports that it is active without flushing its copy",
     backup::accepts_old_primary: "a backup takes entries from a primary older than the promised epoch",
     backup::promotes_unrecorded_copy: "a node whose copy is not recorded responds to fences, and can be promoted",
-    promotes_before_replay_ends: "a joining node that has not replayed all updates responds to fences, and can be promoted" => backup::PromotesBeforeReplayEnds::default(),
+    promotes_before_replay_ends: "a joining node that has not replayed all updates responds to fences, and can be promoted" => Cloneable(backup::PromotesBeforeReplayEnds::default()),
     backup::truncates_on_stale_append: "a backup truncates its log behind the last received entry, even if the message is a delayed one",
     backup::accepts_log_gap: "a backup appends entries that do not follow its log",
     backup::keeps_its_tail: "a backup keeps entries that conflict with those of the primary",
@@ -74,7 +74,7 @@ pub(super) static ALL: &[InjectedBug<Server>] = netsplit::bugs! {
     backup::accepts_unmatched_entries: "a backup executes accepted positions of its log that may differ from the primary's",
     backup::sends_no_read_token: "responses do not tell the client which state it has seen",
     takes_corrupt_for_torn: "a restarted server continues with the records before a corrupt one" => recovery::TakesCorruptForTorn,
-    ignores_client_restarts: "a server takes a request of a restarted client for an earlier one with the same number" => recovery::IgnoresClientRestarts::default(),
+    ignores_client_restarts: "a server takes a request of a restarted client for an earlier one with the same number" => Cloneable(recovery::IgnoresClientRestarts::default()),
     controller::keeps_older_last_primary: "a controller starts a failover with the last primary of the failover before",
     controller::records_older_copies: "a controller records new members with the copies of the former ones",
     controller::replaces_renewed_primary: "a controller reads the configuration again before it opens an epoch, and does not notice that the lease was renewed",
@@ -82,10 +82,10 @@ pub(super) static ALL: &[InjectedBug<Server>] = netsplit::bugs! {
     controller::counts_older_fences: "a controller counts responses to the fence of an earlier epoch",
     controller::takes_over_once: "a controller that has waited for another one's failover does not wait for a later one, and never takes over",
     controller::hands_over_to_one_controller: "a controller hands a group over to the first controller of the new primary's location only",
-    starves_clients: "a primary ignores clients while one with a lower id is active" => primary::StarvesClients::default(),
+    starves_clients: "a primary ignores clients while one with a lower id is active" => Cloneable(primary::StarvesClients::default()),
     primary::hears_backups: "a primary takes confirmations of its backups for a sign that it hears the controllers",
     primary::forgets_failed_updates: "a node does not remember the response to a compare-and-set that has changed nothing",
-    keeps_finished_removals: "a primary removes a backup again that was removed and added since" => membership::KeepsFinishedRemovals::default(),
+    keeps_finished_removals: "a primary removes a backup again that was removed and added since" => Cloneable(membership::KeepsFinishedRemovals::default()),
     keeps_first_copy_id: "a restarted node takes the first copy that its disk had for the present one" => recovery::KeepsFirstCopyId,
     primary::reads_before_first_lease: "a new primary responds to reads before it has its first lease",
     responds_to_retries => |message: &Message| matches!(message.payload, Payload::Response { .. }),

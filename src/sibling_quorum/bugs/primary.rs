@@ -74,7 +74,7 @@ pub(super) fn counts_half(server: &mut Server, now: Now, input: In, out: &mut Ou
 }
 
 /// Replays the confirmations of earlier epochs when the node becomes the primary again.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct CountsOlderOks {
     confirmed: SortedMap<NodeId, Message>,
 }
@@ -361,7 +361,7 @@ pub(super) fn forgets_failed_updates(server: &mut Server, now: Now, input: In, o
     }
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct StarvesClients(FavoriteClient);
 
 impl Bug<Server> for StarvesClients {

@@ -110,7 +110,7 @@ impl Bug<Server> for TakesCorruptForTorn {
 }
 
 /// Compares the numbers of requests, and not the incarnation of the client that has counted them.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct IgnoresClientRestarts {
     incarnations: SortedMap<NodeId, Incarnation>,
 }

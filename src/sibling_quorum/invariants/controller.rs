@@ -14,7 +14,7 @@ use crate::log::{Epoch, Position};
 const MOST_PENDING: usize = 7;
 
 /// State of one group at a controller after its last step.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct ControllerHistory {
     incarnation: Incarnation,
     /// The primary that it knew.

@@ -12,7 +12,7 @@ use crate::replica::Replica;
 use crate::storage::{DurableState, Record};
 
 /// Model of all disks, up to the records that were read.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct DiskModel {
     /// Generation of each disk, and the number of records that were read, in the order of the servers.
     read: Vec<(u32, usize)>,
@@ -35,7 +35,7 @@ pub(super) struct DiskModel {
 }
 
 /// Durable state of one group at a managing node.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct ReplicaOnDisk {
     pub(super) promised: Epoch,
     /// Highest epoch that the node has promised while it had a copy, also on a disk that it has lost.

@@ -12,7 +12,7 @@ use crate::request::{Request, Response};
 use crate::state_machine::StateMachine;
 
 /// Resources of a group after the last accepted entry.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct ExpectedResources {
     resources: KeyMap<(ExpectedResource, Executed)>,
 }

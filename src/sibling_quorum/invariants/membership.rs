@@ -9,7 +9,7 @@ use crate::primary::PrimaryState;
 use crate::progress::MemberState;
 
 /// Membership of a primary after its last step.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct MembershipHistory {
     version: Option<u64>,
     /// Change that the controllers were asked to record: the node, and the new backups.

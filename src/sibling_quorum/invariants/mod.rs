@@ -64,7 +64,7 @@ netsplit::invariants! {
 
 /// Invariants of all groups, with the history that they need.
 #[doc = invariant_table!()]
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct SiblingQuorumInvariants {
     disks: DiskModel,
     groups: SortedMap<GroupId, GroupHistory>,
@@ -73,7 +73,7 @@ pub struct SiblingQuorumInvariants {
 }
 
 /// History of one group.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct GroupHistory {
     /// Primary of each epoch.
     primaries: SortedMap<Epoch, NodeId>,
@@ -88,6 +88,7 @@ struct GroupHistory {
 }
 
 /// Accepted entry.
+#[derive(Clone)]
 struct Accepted {
     entry: Entry,
     /// Node that accepted it first, and the epoch of that.
@@ -98,7 +99,7 @@ struct Accepted {
 }
 
 /// State of a node after its last step.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct NodeHistory {
     incarnation: Incarnation,
     promised: Epoch,

@@ -10,7 +10,7 @@ use crate::primary::PrimaryState;
 use crate::replica::Replica;
 
 /// State of a primary after its last step.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct PrimaryHistory {
     epoch: Epoch,
     /// Position that was counted for each backup and joining node.

@@ -135,7 +135,7 @@ pub(super) fn new_master_lowers_id_mark(server: &mut Server, now: Now, input: In
 }
 
 /// Drops the replica for good when it has dropped it once.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct NeverResyncsReplica {
     /// Epoch of the master that waits for the replica, or has done so.
     epoch: u32,

@@ -7,7 +7,7 @@ pub(super) mod real;
 mod servers;
 mod shared;
 
-use netsplit::injected_bug::{Bug, InjectedBug};
+use netsplit::injected_bug::{Bug, Cloneable, InjectedBug};
 use netsplit::{Input, Now, Process};
 
 use self::servers::never_invalidates_cache;
@@ -36,7 +36,7 @@ pub(super) static ALL: &[InjectedBug<Server>] = netsplit::bugs! {
     databases::expires_sessions_early: "a master ends sessions after half of their timeout",
     balancers::rehashes_all_addresses: "a load balancer divides addresses by the number of servers, so that a server that joins moves every client's address to another server",
     balancers::ignores_cookies: "a load balancer sends each new connection to the server with the fewest clients, whatever server its cookie names",
-    ids_repeat_after_clock_step: "a server whose clock steps back makes ids of the earlier time again" => IdsRepeatAfterClockStep::default(),
+    ids_repeat_after_clock_step: "a server whose clock steps back makes ids of the earlier time again" => Cloneable(IdsRepeatAfterClockStep::default()),
     databases::presence_omits_caller: "a master leaves the caller out of the list of connected clients",
     balancers::timeout_off_by_one: "a load balancer marks a server down after one missing answer less",
     databases::replica_skips_flush: "a replica confirms entries that it did not flush",
@@ -62,7 +62,7 @@ pub(super) static ALL: &[InjectedBug<Server>] = netsplit::bugs! {
     servers::renewal_restarts_ids: "a server begins its range of ids again when its worker id is renewed",
     servers::delete_keeps_fill_lease: "a cache deletes a room, and still stores what was read before",
     servers::serves_expired_rooms: "a cache shows rooms whose time is over",
-    never_resyncs_replica: "a master that has gone on without the replica never waits for it again" => leases::NeverResyncsReplica::default(),
+    never_resyncs_replica: "a master that has gone on without the replica never waits for it again" => Cloneable(leases::NeverResyncsReplica::default()),
     databases::forgets_disk_loss: "a database that has lost its disk takes itself for complete",
     leases::replaces_newer_backups: "a backup store replaces its snapshot by an older one that comes late",
     servers::accepts_earlier_id_lease: "a server that has restarted takes ids that were leased to it before",
@@ -147,7 +147,7 @@ fn moves_connections(server: &mut Server, now: Now, mut input: In, out: &mut Out
 }
 
 /// Trusts the clock as the source's generator does, which starts each millisecond with the same sequence number.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct IdsRepeatAfterClockStep {
     /// The last time that the clock showed, in milliseconds.
     last: u64,

@@ -44,7 +44,7 @@ pub(super) fn missing_writes(client: &Client, timeline: u32, state: &State) -> O
 }
 
 /// The last operations of each client: its process, the number of the last one, and their entry.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct ExecutedOperations(SortedMap<NodeId, (ProcessId, u64, LogPosition)>);
 
 impl ExecutedOperations {

@@ -13,10 +13,10 @@ use super::NOTHING_OVERDUE;
 const RENEWALS: u32 = 4;
 
 /// Timers of each database.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct DatabaseTimers(SortedMap<NodeId, Timers>);
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Timers {
     process: ProcessId,
     pull: LastRun,

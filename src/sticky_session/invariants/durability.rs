@@ -11,7 +11,7 @@ use super::super::ids::LogPosition;
 use super::super::log::Record;
 
 /// Positions that were compared last, by master.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct StoredPositions {
     checked: SortedMap<NodeId, Checked>,
 }
@@ -104,7 +104,7 @@ fn missing_backup(
 }
 
 /// Ballots on the disks of the backup stores.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct LeasePromises(SortedMap<NodeId, DurableBallot>);
 
 /// The highest ballot on a disk, and the records that were read for it.

@@ -8,7 +8,7 @@ use super::super::ids::ProcessId;
 use super::{HEALTH, NO_EARLY_DETECTION, NOTHING_OVERDUE, PACKETS_FORWARDED};
 
 /// When each load balancer has heard each server last.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct HealthChecks(SortedMap<(ProcessId, NodeId), Time>);
 
 impl HealthChecks {

@@ -13,7 +13,7 @@ use super::client_progress::missing_writes;
 use super::{LEASE_FROM_REQUEST, LEASE_GROWS, NO_OVERLAP, REPLICA_COMPLETENESS};
 
 /// Leases that databases have seen.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct SeenLeases {
     /// Newest version that each database has seen.
     checked: SortedMap<NodeId, Version>,
@@ -82,7 +82,7 @@ impl SeenLeases {
 }
 
 /// When each database has requested its lease last.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct LeaseRequests(SortedMap<NodeId, (Incarnation, Time)>);
 
 impl LeaseRequests {

@@ -13,7 +13,7 @@ use super::super::log::Log;
 use super::super::store::{Change, ClientOp, Entry, Room, Session, State};
 
 /// Sessions and rooms as the log of one database has made them.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(in super::super) struct LogReplay {
     incarnation: Incarnation,
     position: LogPosition,

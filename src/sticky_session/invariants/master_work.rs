@@ -12,14 +12,14 @@ use super::{
 };
 
 /// History of each master.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct MasterChecks {
     sessions: SortedMap<NodeId, SeenSessions>,
     waits: SortedMap<NodeId, ReplicaWait>,
 }
 
 /// Sessions at the last periodic work of a master, each with the time since when it has no connection.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 struct SeenSessions {
     /// The master's process and epoch.
     master: Option<(ProcessId, u32)>,

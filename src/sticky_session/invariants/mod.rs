@@ -70,7 +70,7 @@ netsplit::invariants! {
 
 /// Invariants, with what they remember of a run.
 #[doc = invariant_table!()]
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct StickyInvariants {
     /// The master of each epoch.
     masters: SortedMap<u32, ProcessId>,

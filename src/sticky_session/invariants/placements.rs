@@ -7,13 +7,13 @@ use crate::ids::ConnectionId;
 use crate::options::Routing;
 
 /// Placements of all clients.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Placements {
     clients: SortedMap<NodeId, Placement>,
 }
 
 /// Servers of one client.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Placement {
     /// Newest connection.
     newest: ConnectionId,

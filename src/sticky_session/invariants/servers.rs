@@ -90,7 +90,7 @@ pub(super) fn check_client_counts(
 }
 
 /// Leases to store a room, for each cache and room.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct VoidLeases {
     /// The newest lease that a delete has made void.
     void: SortedMap<(NodeId, Key), u64>,

@@ -33,7 +33,7 @@ pub(super) fn counts_old_admissions(node: &mut Node, now: Now, input: In, out: &
     }
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct RefusesBelowTheLimit {
     admitted: u64,
 }
@@ -71,7 +71,7 @@ pub(super) fn empties_its_buckets(node: &mut Node, now: Now, input: In, out: &mu
     node.step(now, input, out);
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct RestartsItsCounter {
     admitted: u64,
 }

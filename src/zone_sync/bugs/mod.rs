@@ -9,7 +9,7 @@ mod sessions;
 mod shared;
 mod state_file;
 
-use netsplit::injected_bug::{Bug, InjectedBug};
+use netsplit::injected_bug::{Bug, Cloneable, InjectedBug};
 use netsplit::{Effect, Now, Process};
 
 use self::shared::{In, Out, after_merge};
@@ -20,20 +20,20 @@ use super::zone::Zone;
 
 /// All injected bugs.
 pub(super) static ALL: &[InjectedBug<Node>] = netsplit::bugs! {
-    takes_older: "a node stores each value that it receives, even if it has a newer one" => AfterMerge(records::takes_older),
-    takes_the_same_again: "a node stores a value that it receives a second time as a new write" => AfterMerge(records::takes_the_same_again),
-    invents_a_value: "a node replaces each value that it receives by another one" => AfterMerge(records::invents_a_value),
+    takes_older: "a node stores each value that it receives, even if it has a newer one" => Cloneable(AfterMerge(records::takes_older)),
+    takes_the_same_again: "a node stores a value that it receives a second time as a new write" => Cloneable(AfterMerge(records::takes_the_same_again)),
+    invents_a_value: "a node replaces each value that it receives by another one" => Cloneable(AfterMerge(records::invents_a_value)),
     records::ttl_from_arrival: "a node counts the TTL of a record from its arrival",
     replication::skips_the_snapshot: "a node ignores the snapshot that a peer sends when it connects",
-    never_replicates: "a node sends its changes to no peer" => EachMessage(replication::never_replicates),
-    admits_everyone: "a node admits requests above the limit" => EachMessage(limits::admits_everyone),
+    never_replicates: "a node sends its changes to no peer" => Cloneable(EachMessage(replication::never_replicates)),
+    admits_everyone: "a node admits requests above the limit" => Cloneable(EachMessage(limits::admits_everyone)),
     limits::counts_old_admissions: "a node that has restarted counts all admissions of its peers as if they were new",
-    refuses_below_the_limit: "a node refuses every tenth request that it should admit" => limits::RefusesBelowTheLimit::default(),
-    forgets_sessions: "a node forgets the session of every twentieth use just before it" => sessions::ForgetsSessions::default(),
-    answers_what_nobody_wrote: "a node responds to a read with a value that no client wrote" => EachMessage(responses::answers_what_nobody_wrote),
-    acknowledges_without_writing: "a node acknowledges every third write without storing it" => responses::AcknowledgesWithoutWriting::default(),
-    answers_from_memory: "a node responds to every third read with its first response for the key" => responses::AnswersFromMemory::default(),
-    serves_expired: "a node responds to reads with expired values" => responses::ServesExpired::default(),
+    refuses_below_the_limit: "a node refuses every tenth request that it should admit" => Cloneable(limits::RefusesBelowTheLimit::default()),
+    forgets_sessions: "a node forgets the session of every twentieth use just before it" => Cloneable(sessions::ForgetsSessions::default()),
+    answers_what_nobody_wrote: "a node responds to a read with a value that no client wrote" => Cloneable(EachMessage(responses::answers_what_nobody_wrote)),
+    acknowledges_without_writing: "a node acknowledges every third write without storing it" => Cloneable(responses::AcknowledgesWithoutWriting::default()),
+    answers_from_memory: "a node responds to every third read with its first response for the key" => Cloneable(responses::AnswersFromMemory::default()),
+    serves_expired: "a node responds to reads with expired values" => Cloneable(responses::ServesExpired::default()),
     records::reinserts_expired: "a node stores each expired record again after it removed it",
     restamps_what_it_loads: "a node changes the stamps of the records in its state file when it starts" => state_file::RestampsWhatItLoads,
     records::overfills_its_zone: "a node stores more records than the capacity of its zone",
@@ -45,7 +45,7 @@ pub(super) static ALL: &[InjectedBug<Node>] = netsplit::bugs! {
     state_file::saves_no_deletes: "a node does not save deletes, so a deleted pair is back after a restart",
     loads_the_first_change: "a node that starts takes the first change of each key in its state file, not the last" => state_file::LoadsTheFirstChange,
     stops_loading_at_damage: "a node that starts ignores its state file from the first unreadable change on" => state_file::StopsLoadingAtDamage,
-    forgets_stamps_at_restart: "a restarted node writes with its wall clock, which can be behind the pairs that it loaded" => state_file::ForgetsStampsAtRestart::default(),
+    forgets_stamps_at_restart: "a restarted node writes with its wall clock, which can be behind the pairs that it loaded" => Cloneable(state_file::ForgetsStampsAtRestart::default()),
     records::ignores_received_stamps: "a node does not advance its clock to the stamps that it receives",
     records::deletes_only_known_pairs: "a node acknowledges the delete of a pair that it has not received yet, and writes no tombstone",
     records::shortens_tombstones: "a node keeps tombstones for a shorter time than the pairs that they delete",
@@ -53,9 +53,9 @@ pub(super) static ALL: &[InjectedBug<Node>] = netsplit::bugs! {
     sessions::renews_no_sessions: "the use of a session does not renew its TTL",
     sessions::takes_any_snapshot_for_sessions: "a restarted node takes the snapshot of any zone for that of the sessions",
     sessions::waits_for_one_peer: "a restarted node creates sessions as soon as one peer has sent its own",
-    moves_known_sessions: "a node gives every twentieth use of a session to the server that the request proposes" => sessions::MovesKnownSessions::default(),
+    moves_known_sessions: "a node gives every twentieth use of a session to the server that the request proposes" => Cloneable(sessions::MovesKnownSessions::default()),
     limits::empties_its_buckets: "a node forgets at each interval how many requests it has admitted lately",
-    restarts_its_counter: "a node counts its admissions from 0 again after every hundredth" => limits::RestartsItsCounter::default(),
+    restarts_its_counter: "a node counts its admissions from 0 again after every hundredth" => Cloneable(limits::RestartsItsCounter::default()),
     replication::skips_what_does_not_fit: "a change that does not fit into a full frame is not sent in the next one either",
     replication::trims_for_the_fastest_peer: "a node removes a change from its log when the first peer was sent it",
     replication::keeps_sent_changes: "a node keeps a change in its log that all peers were sent",
@@ -79,6 +79,7 @@ pub(super) static ALL: &[InjectedBug<Node>] = netsplit::bugs! {
 };
 
 /// A bug in how received records are merged.
+#[derive(Clone)]
 struct AfterMerge(fn(&mut Zone, Record));
 
 impl Bug<Node> for AfterMerge {
@@ -88,6 +89,7 @@ impl Bug<Node> for AfterMerge {
 }
 
 /// A bug in the messages that a node sends. The function changes a message, and returns false to drop it.
+#[derive(Clone)]
 struct EachMessage(fn(&mut Message) -> bool);
 
 impl Bug<Node> for EachMessage {

@@ -18,7 +18,7 @@ pub(super) fn answers_what_nobody_wrote(message: &mut Message) -> bool {
     true
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct AcknowledgesWithoutWriting {
     writes: u64,
 }
@@ -35,7 +35,7 @@ impl Bug<Node> for AcknowledgesWithoutWriting {
     }
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct AnswersFromMemory {
     first: SortedMap<Key, Response>,
     reads: u64,
@@ -55,7 +55,7 @@ impl Bug<Node> for AnswersFromMemory {
     }
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct ServesExpired {
     last: SortedMap<Key, Response>,
 }

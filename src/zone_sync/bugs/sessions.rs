@@ -12,7 +12,7 @@ use super::super::record::{Content, Record};
 use super::super::request::{Request, Response};
 use super::shared::{In, Out, request};
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct ForgetsSessions {
     uses: u64,
 }
@@ -92,7 +92,7 @@ fn received_zone(input: &In, module: Module) -> bool {
     decode(frame.bytes()).is_ok_and(|frame| frame.header.zone == module.zone())
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct MovesKnownSessions {
     uses: u64,
 }

@@ -96,7 +96,7 @@ impl Bug<Node> for StopsLoadingAtDamage {
     }
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct ForgetsStampsAtRestart {
     has_started: bool,
 }

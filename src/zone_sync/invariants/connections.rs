@@ -8,7 +8,7 @@ use super::super::peer::{Outgoing, Peer};
 use super::super::{TrafficCounters, ZoneSync};
 
 /// Periodic comparisons of a node with its peers.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct SeenComparisons {
     /// Number of comparisons at the last interval.
     number: u64,

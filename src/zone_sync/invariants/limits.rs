@@ -11,9 +11,10 @@ use super::super::record::Content;
 use super::super::zone::Zone;
 
 /// Buckets of a node at its last interval.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct SeenBuckets(SortedMap<Key, SeenBucket>);
 
+#[derive(Clone)]
 struct SeenBucket {
     level: u64,
     last_use: Time,
@@ -61,7 +62,7 @@ impl SeenBuckets {
 }
 
 /// Level of each bucket of a node after its last change, and the time on the monotonic clock.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct SeenLevels(SortedMap<Key, (u64, Time)>);
 
 impl SeenLevels {

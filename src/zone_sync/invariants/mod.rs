@@ -58,7 +58,7 @@ netsplit::invariants! {
 
 /// Invariants, with the history that they compare with.
 #[doc = invariant_table!()]
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct ZoneSyncInvariants {
     /// State of each node at the last check. A check takes it out while it reads that of the others.
     seen: ByNode<Option<Box<Seen>>>,
@@ -69,7 +69,7 @@ pub struct ZoneSyncInvariants {
 }
 
 /// A value for each node, by its number.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct ByNode<T>(Vec<T>);
 
 impl<T: Default> ByNode<T> {
@@ -87,7 +87,7 @@ impl<T: Default> ByNode<T> {
 }
 
 /// State of a node at the last check.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Seen {
     incarnation: Option<Incarnation>,
     expired_until: u64,

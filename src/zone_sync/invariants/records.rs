@@ -18,14 +18,14 @@ use super::zone_history::ZoneHistory;
 
 /// Records as their writers held them, by module and key, in the order of their stamps. One stamp can have several: a node that lost
 /// its latest stamps in a crash may issue them again.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct WrittenRecords([KeyMap<Vec<Written>>; Module::ALL.len()]);
 
 /// Stamp, content and TTL of a record.
 type Written = (Stamp, Content, u64);
 
 /// Zone at the last check.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct SeenZone {
     /// Number of its mutations.
     mutations: u64,

@@ -10,7 +10,7 @@ use super::super::record::Record;
 use super::super::zone::Zone;
 
 /// For each peer of a node, the nodes that it had reported as unreachable at the last check.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct SeenReports(SortedMap<NodeId, SortedSet<NodeId>>);
 
 /// Peers that have reported unreachable nodes, with those.
@@ -82,7 +82,7 @@ impl SeenReports {
 const REPORT_CREDIT: u32 = 512;
 
 /// Nodes that a node does not hear, each with the time since then and the number of intervals.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct SeenSilence(SortedMap<NodeId, (Time, u64)>);
 
 impl SeenSilence {

@@ -22,6 +22,7 @@ use super::{ByNode, Seen, SeenZone, ZoneSyncInvariants};
 const MAX_NODES: usize = 20;
 
 /// Replication from a node to a peer over one stream, as of the last interval of the node.
+#[derive(Clone)]
 pub(super) struct Link {
     stream: StreamId,
     zones: Vec<LinkProgress>,

@@ -12,6 +12,7 @@ use super::super::record::Record;
 use super::super::zone::Zone;
 
 /// Sessions that the peers of a node held when it started.
+#[derive(Clone)]
 pub(super) struct SessionsAtStart {
     peers: Vec<(NodeId, Incarnation, Vec<Key>)>,
     /// Frames that the node had received at the last check.

@@ -18,10 +18,11 @@ const EVEN_SHARE: u64 = 20;
 const SHORTEST_WINDOW: Span = Span::secs(10);
 
 /// For each key, the nodes that were asked for it in this run, each with its present window.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct SeenShares(SortedMap<Key, SortedMap<NodeId, Window>>);
 
 /// Requests for one key at one node, without a long pause. Times are on the monotonic clock of that node.
+#[derive(Clone)]
 struct Window {
     incarnation: Incarnation,
     start: Time,

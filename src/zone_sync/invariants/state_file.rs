@@ -17,7 +17,7 @@ type File = [Result<SavedChange, Damage>];
 const PATIENCE: Span = Span::secs(10);
 
 /// State file of a node since its start.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct SeenStateFile {
     /// Number of changes that the node counts and the disk has not: a torn one is removed when the node has read it.
     torn: usize,

@@ -8,7 +8,7 @@ use netsplit_common::key_map::KeyMap;
 use super::super::record::{Record, Stamp};
 
 /// Changes of a zone at one node since its start, in their order.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct ZoneHistory {
     /// Number of changes.
     pub(super) changes: u64,
@@ -24,6 +24,7 @@ pub(super) struct ZoneHistory {
 }
 
 /// Changes of one key.
+#[derive(Clone)]
 pub(super) struct KeyHistory {
     /// The newest stamp that the key has had.
     pub(super) newest: Stamp,

@@ -8,6 +8,7 @@ mod durability;
 mod example_adapter;
 mod failure_detector;
 mod files;
+mod forks;
 mod network;
 mod races;
 mod shared_files;

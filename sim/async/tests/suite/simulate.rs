@@ -13,7 +13,7 @@ use netsplit::{
     Cluster, FaultModel, Guarantee, InvariantViolation, NodeId, OpKind, Operation, Role,
 };
 use netsplit_async::{Async, AsyncProcess, Memory, Node, Operations, Service, TaskOrder};
-use netsplit_sim::AnyMode;
+use netsplit_sim::{AnyMode, Source};
 use serde::{Deserialize, Serialize};
 
 /// A number that servers of any run count up.
@@ -150,17 +150,18 @@ impl<const SPAWNED: bool> Service for Case<SPAWNED> {
     }
 }
 
-/// Runs a case for five seconds on each server and seed, with faults; returns how often it has ended.
-///
-/// # Panics
-/// If a server panics.
-pub(crate) fn run(
+/// The mode whose tasks run in a random order.
+pub(crate) fn mode() -> impl AnyMode {
+    Async::new(Case::<false>)
+}
+
+/// The scenario of a case, and the count of how often the case has ended.
+pub(crate) fn scenario(
     servers: usize,
     seeds: usize,
     faults: &str,
-    order: TaskOrder,
     server: Server,
-) -> usize {
+) -> (Source, Arc<Count>) {
     let ended = Arc::new(Count::new());
     let case = {
         let mut cases = cases();
@@ -177,10 +178,24 @@ pub(crate) fn run(
          workload = {{ clients = 1, rate = '1/s', mix = {{ nothing = 1 }} }}\n\
          options = {{ case = {case} }}\n{faults}"
     );
-    let scenario = netsplit_sim::Source::new("case.toml", text);
+    (Source::new("case.toml", text), ended)
+}
+
+/// Runs a case for five seconds on each server and seed, with faults; returns how often it has ended.
+///
+/// # Panics
+/// If a server panics.
+pub(crate) fn run(
+    servers: usize,
+    seeds: usize,
+    faults: &str,
+    order: TaskOrder,
+    server: Server,
+) -> usize {
+    let (scenario, ended) = scenario(servers, seeds, faults, server);
     match order {
         TaskOrder::Random => {
-            netsplit_sim::assert_scenario(&[&Async::new(Case::<false>)], &scenario);
+            netsplit_sim::assert_scenario(&[&mode()], &scenario);
         }
         TaskOrder::Spawned => {
             netsplit_sim::assert_scenario(&[&Async::new(Case::<true>)], &scenario);

@@ -173,9 +173,14 @@ impl Node {
         });
     }
 
+    /// Keeps a copy of it as it is now, from which other runs can go on.
+    pub(crate) fn keep(&self) {
+        self.0.borrow().keep();
+    }
+
     /// Ends what many runs have in common, and goes on with a seed of its own.
     pub(crate) fn turn_off(&self, seed: u64) {
-        self.0.borrow().keep();
+        self.keep();
         self.call(seed, |real, seed| {
             real.guest.as_mut().map(|it| it.reseed(*seed))
         });

@@ -331,6 +331,19 @@ mod tests {
     }
 
     #[test]
+    fn fork_goes_on_from_the_copy_of_a_node_that_goes_on_too() {
+        let recordings = Rc::new(Recordings::default());
+        let [mut original, mut fork] = [(); 2].map(|()| Recorded::new(Some(recordings.clone())));
+        append(&mut original, "a");
+        original.keep();
+        append(&mut fork, "a");
+        assert_eq!(append(&mut fork, "x"), "ax");
+        assert_eq!(append(&mut original, "y"), "ay");
+        let from_copy = if netsplit_supervisor::SUPPORTED { 3 } else { 4 };
+        assert_eq!(WORK.take(), from_copy);
+    }
+
+    #[test]
     fn result_that_does_not_repeat_is_noticed_and_forgotten() {
         let recordings = Rc::new(Recordings::default());
         let run = |last: u8| {

@@ -12,6 +12,7 @@ use netsplit_testbed::performance::Performance;
 use netsplit_testbed::run::{Measures, Run, RunOptions, Runnable, Session};
 use netsplit_testbed::scenario::document::Document;
 use netsplit_testbed::scenario::{Name, Scenario, ScenarioError, Setup};
+use netsplit_testbed::world::director::Orders;
 use netsplit_testbed::world::{RECOVERS, RunResult};
 use netsplit_workloads::calls::{Choice, REPLICAS_AGREE};
 use netsplit_workloads::find_generated;
@@ -274,15 +275,11 @@ impl SystemScenario {
         measures: Measures,
         judge: impl FnOnce(&shared::Run, &Run) -> T,
     ) -> T {
-        let mut options = RunOptions::default().measuring(measures);
+        let options = RunOptions::default().measuring(measures);
         let examples =
             (aim == Aim::Requests).then(|| Examples::wanting(trial::writes(&self.system)));
-        let mut shared = shared::Run::new(
-            (seed, aim),
-            self.system.clone(),
-            &self.scenario,
-            &mut options,
-        );
+        let mut shared =
+            shared::Run::new((seed, aim), self.system.clone(), &self.scenario, &options);
         shared.evidence.examples = examples;
         let shared = Rc::new(RefCell::new(shared));
         let run = self.scenario.run_in(&shared, seed, options);
@@ -350,6 +347,16 @@ fn describe(system: &Description, identity: &Identity) -> String {
 }
 
 impl Session<System> for shared::Run {
+    fn orders(&self) -> Option<Orders> {
+        Some(self.orders.clone())
+    }
+
+    fn before_fork(&mut self) {
+        for storage in self.storages.values() {
+            storage.node.keep();
+        }
+    }
+
     fn export(
         &mut self,
         scenario: &Scenario<System>,

@@ -192,7 +192,7 @@ impl Run {
         (seed, aim): (u64, Aim),
         system: Arc<Description>,
         setup: &Setup,
-        options: &mut RunOptions,
+        options: &RunOptions,
     ) -> Run {
         let measured_from = match options.measures {
             Measures::Load { from } => Time::ZERO + from,
@@ -239,7 +239,7 @@ impl Run {
             started_at: None,
             has_crashed_after_start: false,
             answers: BTreeMap::new(),
-            orders: options.orders(),
+            orders: Orders::default(),
             call_cpu: setup.call_cpu,
             observers: (measured_from < Time::NEVER)
                 .then(|| Observers::new(&system.options, system.asked.clone(), counts)),

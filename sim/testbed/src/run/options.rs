@@ -2,19 +2,16 @@
 
 use netsplit::{NegativeControl, Span};
 
-use crate::world::director::Orders;
 use crate::world::probe::Probe;
 use crate::world::runtime::Backend;
 
-/// Arguments of a run. Only `director`, `control` and `is_noiseless` change its course.
-#[derive(Default)]
+/// Arguments of a run. Only `control` and `is_noiseless` change its course.
+#[derive(Clone, Default)]
 pub struct RunOptions {
     /// What executes it, unless its scenario can run on one backend only.
     pub backend: Backend,
     /// What its trace shows besides, and where it ends early.
     pub probe: Option<Probe>,
-    /// Orders that it obeys after each step, and whenever it continues.
-    pub director: Option<Orders>,
     /// The control for which the faults of its scenario stand, if it is one. The run then goes on after a violation, so that each check has its turn.
     pub control: Option<NegativeControl>,
     /// Whether it leaves out the packet faults under `[network]`.
@@ -47,11 +44,6 @@ impl RunOptions {
             is_plain: true,
             ..self
         }
-    }
-
-    /// The orders of the director. The run gets one if it has none.
-    pub fn orders(&mut self) -> Orders {
-        self.director.get_or_insert_default().clone()
     }
 }
 

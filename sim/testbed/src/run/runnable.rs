@@ -4,13 +4,13 @@ use std::ops::Range;
 
 use netsplit::{Mode, NodeId, Span};
 
-use super::simulation::{self, Running};
+use super::simulation::{self, AnyWorld, Begin, Running};
 use super::{Measured, Measures, Run, RunOptions, Simulation};
 use crate::faults::FaultSpec;
 use crate::performance::Performance;
 use crate::scenario::{Name, Scenario, ScenarioError, Setup, Source};
 use crate::world::probe::Probe;
-use crate::world::runtime::Backend;
+use crate::world::runtime::{Backend, Runtime};
 
 /// A scenario of any mode.
 pub trait Runnable: Send + Sync {
@@ -26,16 +26,25 @@ impl<M: Mode> Runnable for Scenario<M> {
     }
 
     fn start<'a>(&'a self, seed: u64, options: RunOptions) -> Box<dyn Simulation + 'a> {
-        let begin = move |options, runtime| Running::boxed(self, seed, (options, runtime), None);
-        simulation::start(self, seed, options, Box::new(begin))
+        simulation::start(self, seed, options)
+    }
+}
+
+impl<M: Mode> Begin for Scenario<M> {
+    fn begin<'a>(
+        &'a self,
+        seed: u64,
+        options: RunOptions,
+        runtime: Runtime,
+    ) -> Box<dyn AnyWorld<'a> + 'a> {
+        Running::boxed(self, seed, (options, runtime), None)
     }
 }
 
 impl dyn Runnable + '_ {
     /// Makes a whole run. A failure of supervised programs counts only if a second run confirms it.
     pub fn run_with(&self, seed: u64, options: RunOptions) -> Run {
-        // Orders are used up by the first run.
-        let confirms = self.setup().program.is_some() && options.director.is_none();
+        let confirms = self.setup().program.is_some();
         let again = RunOptions {
             probe: options.probe.clone().filter(|_| confirms),
             ..RunOptions::default().plain()

@@ -6,14 +6,23 @@ use std::rc::Rc;
 
 use netsplit::Mode;
 
-use super::simulation::{self, Running};
+use super::simulation::{self, AnyWorld, Begin, Running};
 use super::{Run, RunOptions, Runnable, Simulation, in_progress};
 use crate::scenario::{Scenario, Setup};
 use crate::world::RunResult;
+use crate::world::director::Orders;
 use crate::world::runtime::Runtime;
 
 /// State that the processes of one run share. Each finds it at its boot, with [`Outbox::shared`](netsplit::Outbox::shared).
 pub trait Session<M: Mode>: 'static {
+    /// The queue in which its processes give orders to the world, if they give any. The world obeys them after each step.
+    fn orders(&self) -> Option<Orders> {
+        None
+    }
+
+    /// Is told that a fork is about to repeat the run up to here. It can keep what makes that faster, and must not change the run.
+    fn before_fork(&mut self) {}
+
     /// Sees the history of the run before the checkers do.
     fn end(&mut self, _scenario: &Scenario<M>, _result: &RunResult<M>) {}
 
@@ -47,24 +56,35 @@ struct WithSessions<M: Mode, F>(Scenario<M>, F);
 
 impl<M: Mode, S: Session<M>, F> Runnable for WithSessions<M, F>
 where
-    F: Fn(&Scenario<M>, u64, &mut RunOptions) -> S + Send + Sync,
+    F: Fn(&Scenario<M>, u64, &RunOptions) -> S + Send + Sync,
 {
     fn setup(&self) -> &Setup {
         &self.0
     }
 
     fn start<'a>(&'a self, seed: u64, options: RunOptions) -> Box<dyn Simulation + 'a> {
+        simulation::start(self, seed, options)
+    }
+}
+
+impl<M: Mode, S: Session<M>, F> Begin for WithSessions<M, F>
+where
+    F: Fn(&Scenario<M>, u64, &RunOptions) -> S + Send + Sync,
+{
+    fn begin<'a>(
+        &'a self,
+        seed: u64,
+        options: RunOptions,
+        runtime: Runtime,
+    ) -> Box<dyn AnyWorld<'a> + 'a> {
         let WithSessions(scenario, new_session) = self;
-        let begin = move |mut options, runtime| {
-            let session = Rc::new(RefCell::new(new_session(scenario, seed, &mut options)));
-            Running::boxed(
-                scenario,
-                seed,
-                (options, runtime),
-                SharedSession::of(&session),
-            )
-        };
-        simulation::start(scenario, seed, options, Box::new(begin))
+        let session = Rc::new(RefCell::new(new_session(scenario, seed, &options)));
+        Running::boxed(
+            scenario,
+            seed,
+            (options, runtime),
+            SharedSession::of(&session),
+        )
     }
 }
 
@@ -72,7 +92,7 @@ impl<M: Mode> Scenario<M> {
     /// Gives each run a session, which `new_session` makes from the seed and the options.
     pub fn with_sessions<S: Session<M>>(
         self,
-        new_session: impl Fn(&Scenario<M>, u64, &mut RunOptions) -> S + Send + Sync + 'static,
+        new_session: impl Fn(&Scenario<M>, u64, &RunOptions) -> S + Send + Sync + 'static,
     ) -> Box<dyn Runnable> {
         Box::new(WithSessions(self, new_session))
     }

@@ -1,7 +1,11 @@
-//! A run as a value: it can be stopped, varied and continued.
+//! A run as a value: it can be stopped, varied, forked and continued.
 //!
 //! A run that is finished without a stop gets the thread and the runtime of its backend. One that is stopped lives on the thread of
 //! its caller without a runtime, since a runtime cannot be left and entered again unnoticed. Both have the same digest.
+//!
+//! A fork is a clone of the world if the mode allows that ([`netsplit::Extras::cloning`]). Otherwise it is a new run of the same seed,
+//! which gets the same calls. Real servers need not work for that repetition: on a thread that [keeps](super::kept) things, their
+//! recorded results answer for them, and they go on from copies.
 
 use std::sync::Arc;
 
@@ -9,11 +13,13 @@ use netsplit::{Mode, Span, Time};
 
 use super::judge::check_run;
 use super::session::SharedSession;
-use super::{Measures, Progress, Run, RunOptions, Stop, in_progress, measure};
+use super::{Measures, Progress, Run, RunOptions, Runnable, Stop, in_progress, measure};
+use crate::journal::Listeners;
 use crate::panics;
 use crate::performance::{self, Performance};
 use crate::scenario::{Scenario, Setup};
 use crate::world::World;
+use crate::world::director::Order;
 use crate::world::runtime::{self, Backend, Runtime};
 
 /// A run that is under way.
@@ -24,89 +30,159 @@ pub trait Simulation {
     fn vary(&mut self, salt: u64);
     /// Leaves out the faults that have not begun.
     fn drop_later_faults(&mut self);
+    /// Gives an order, such as another fault. The run obeys it when it continues.
+    fn order(&mut self, order: Order);
+    /// Whether its history already violates the guarantee `linearizable`. On a backend that cannot be stopped, there is no history yet.
+    fn violates_linearizability(&self) -> bool;
+    /// Returns a second run that stands where this one does. Neither changes the other, and either can be finished first.
+    ///
+    /// The fork has the options of this run. It repeats the steps so far, unless the mode has [`cloning`](netsplit::Extras::cloning).
+    /// No observer sees that repetition.
+    fn fork<'f>(&self) -> Box<dyn Simulation + 'f>
+    where
+        Self: 'f;
     /// Takes the remaining steps, and checks the run.
     fn finish(self: Box<Self>) -> Run;
 }
 
-/// Makes the world of a run, on the thread that will execute it.
-pub(super) type Begin<'a> =
-    Box<dyn FnOnce(RunOptions, Runtime) -> Box<dyn Simulation + 'a> + Send + 'a>;
+/// A scenario that makes the worlds of its runs.
+pub(super) trait Begin: Runnable {
+    /// Makes the world of a run, on the thread that will execute it.
+    fn begin<'a>(
+        &'a self,
+        seed: u64,
+        options: RunOptions,
+        runtime: Runtime,
+    ) -> Box<dyn AnyWorld<'a> + 'a>;
+}
 
-/// A call for a simulation that has no world yet.
-type Deferred = Box<dyn FnOnce(&mut dyn Simulation) + Send>;
+/// The world of a run in any mode.
+pub(super) trait AnyWorld<'a> {
+    /// Carries out a call, and returns the progress if it is one to advance.
+    fn call(&mut self, call: &Call) -> Option<Progress>;
+    fn violates_linearizability(&self) -> bool;
+    /// Returns a clone if there can be one. Otherwise it prepares for a repetition.
+    fn fork(&self) -> Option<Box<dyn AnyWorld<'a> + 'a>>;
+    fn finish(self: Box<Self>) -> Run;
+}
+
+/// A call of a [`Simulation`]. The scenario, the seed, the options and these calls determine a run.
+#[derive(Clone)]
+pub(super) enum Call {
+    Advance(Stop),
+    Vary(u64),
+    DropLaterFaults,
+    Order(Order),
+}
 
 /// A simulation that chooses its thread when it is first used.
 struct Started<'a> {
-    setup: &'a Setup,
+    scenario: &'a dyn Begin,
     seed: u64,
-    /// What makes the world, until there is one.
-    begin: Option<(Begin<'a>, RunOptions)>,
-    world: Option<Box<dyn Simulation + 'a>>,
-    /// Calls so far, on a backend that cannot be stopped.
-    deferred: Vec<Deferred>,
-    _listed: Option<Arc<in_progress::RunName>>,
+    options: RunOptions,
+    /// None before the first call, and on a backend that cannot be stopped.
+    world: Option<Box<dyn AnyWorld<'a> + 'a>>,
+    /// All calls so far.
+    calls: Vec<Call>,
+    listed: Option<Arc<in_progress::RunName>>,
 }
 
 pub(super) fn start<'a>(
-    setup: &'a Setup,
+    scenario: &'a dyn Begin,
     seed: u64,
     mut options: RunOptions,
-    begin: Begin<'a>,
 ) -> Box<dyn Simulation + 'a> {
+    let setup = scenario.setup();
     // A replay may stand still in a debugger.
     let is_replay = options.backend == Backend::Inline && setup.backend.is_none();
     options.backend = setup.backend.unwrap_or(options.backend);
     Box::new(Started {
-        setup,
+        scenario,
         seed,
-        begin: Some((begin, options)),
+        options,
         world: None,
-        deferred: Vec::new(),
-        _listed: (!is_replay).then(|| in_progress::begin(&setup.source.path, seed)),
+        calls: Vec::new(),
+        listed: (!is_replay).then(|| in_progress::begin(&setup.source.path, seed)),
     })
 }
 
 impl Started<'_> {
-    /// Calls the world on this thread, or keeps the call for `finish` if the backend cannot be stopped.
-    fn call<R>(
-        &mut self,
-        call: impl FnOnce(&mut dyn Simulation) -> R + Send + 'static,
-    ) -> Option<R> {
-        if let Some((begin, options)) = self.begin.take_if(|begin| begin.1.backend.can_stop()) {
-            self.world = Some(begin(options, Runtime::plain()));
+    /// Calls the world on this thread. If the backend cannot be stopped, the call waits for `finish`.
+    fn call(&mut self, call: Call) -> Option<Progress> {
+        if self.world.is_none() && self.options.backend.can_stop() {
+            let options = self.options.clone();
+            self.world = Some(self.scenario.begin(self.seed, options, Runtime::plain()));
         }
-        if let Some(world) = &mut self.world {
-            return Some(call(&mut **world));
-        }
-        self.deferred.push(Box::new(|world| drop(call(world))));
-        None
+        let call = self.calls.push_mut(call);
+        self.world.as_mut()?.call(call)
     }
 }
 
 impl Simulation for Started<'_> {
     fn advance(&mut self, until: Stop) -> Progress {
-        let progress = self.call(move |world| world.advance(until));
-        progress.unwrap_or(Progress::Deferred)
+        self.call(Call::Advance(until))
+            .unwrap_or(Progress::Deferred)
     }
 
     fn vary(&mut self, salt: u64) {
-        self.call(move |world| world.vary(salt));
+        self.call(Call::Vary(salt));
     }
 
     fn drop_later_faults(&mut self) {
-        self.call(|world| world.drop_later_faults());
+        self.call(Call::DropLaterFaults);
+    }
+
+    fn order(&mut self, order: Order) {
+        self.call(Call::Order(order));
+    }
+
+    fn violates_linearizability(&self) -> bool {
+        (self.world.as_ref()).is_some_and(|world| world.violates_linearizability())
+    }
+
+    fn fork<'f>(&self) -> Box<dyn Simulation + 'f>
+    where
+        Self: 'f,
+    {
+        let path = &self.scenario.setup().source.path;
+        let mut fork = Box::new(Started {
+            scenario: self.scenario,
+            seed: self.seed,
+            options: self.options.clone(),
+            world: self.world.as_ref().and_then(|world| world.fork()),
+            calls: Vec::new(),
+            listed: (self.listed.is_some()).then(|| in_progress::begin(path, self.seed)),
+        });
+        if fork.world.is_some() {
+            fork.calls.clone_from(&self.calls);
+        } else {
+            Listeners::none().during(|| {
+                for call in &self.calls {
+                    fork.call(call.clone());
+                }
+            });
+        }
+        fork
     }
 
     fn finish(mut self: Box<Self>) -> Run {
-        let Some((begin, options)) = self.begin.take() else {
-            return self.world.take().expect("a run begins once").finish();
-        };
-        let deferred = std::mem::take(&mut self.deferred);
-        runtime::start(self.seed, options.backend, &self.setup.network, |runtime| {
-            let mut world = begin(options, runtime);
-            deferred.into_iter().for_each(|call| call(&mut *world));
-            world.finish()
-        })
+        if let Some(world) = self.world.take() {
+            return world.finish();
+        }
+        let options = self.options.clone();
+        let (scenario, seed, calls) = (self.scenario, self.seed, &self.calls);
+        runtime::start(
+            seed,
+            options.backend,
+            &scenario.setup().network,
+            |runtime| {
+                let mut world = scenario.begin(seed, options, runtime);
+                for call in calls {
+                    world.call(call);
+                }
+                world.finish()
+            },
+        )
     }
 }
 
@@ -135,10 +211,13 @@ impl<'a, M: Mode> Running<'a, M> {
         seed: u64,
         (options, runtime): (RunOptions, Runtime),
         session: Option<SharedSession<M>>,
-    ) -> Box<dyn Simulation + 'a> {
+    ) -> Box<dyn AnyWorld<'a> + 'a> {
         let mut world = World::new(scenario, seed, runtime);
         let shared = session.as_ref().map(|session| session.state.clone());
-        world.attach(options.probe, options.director, shared);
+        let orders = session
+            .as_ref()
+            .and_then(|session| session.hooks.borrow().orders());
+        world.attach(options.probe, orders, shared);
         if options.is_noiseless {
             world.leave_out_packet_faults();
         }
@@ -175,17 +254,31 @@ fn metered_from(setup: &Setup, measures: Measures) -> Option<Span> {
     }
 }
 
-impl<M: Mode> Simulation for Running<'_, M> {
-    fn advance(&mut self, until: Stop) -> Progress {
-        self.world.advance(until)
+impl<'a, M: Mode> AnyWorld<'a> for Running<'a, M> {
+    fn call(&mut self, call: &Call) -> Option<Progress> {
+        match call {
+            Call::Advance(until) => return Some(self.world.advance(*until)),
+            Call::Vary(salt) => self.world.vary(*salt),
+            Call::DropLaterFaults => self.world.drop_later_faults(),
+            Call::Order(order) => self.world.order(order.clone()),
+        }
+        None
     }
 
-    fn vary(&mut self, salt: u64) {
-        self.world.vary(salt);
+    fn violates_linearizability(&self) -> bool {
+        self.world.violates_linearizability()
     }
 
-    fn drop_later_faults(&mut self) {
-        self.world.drop_later_faults();
+    fn fork(&self) -> Option<Box<dyn AnyWorld<'a> + 'a>> {
+        if let Some(session) = &self.session {
+            session.hooks.borrow_mut().before_fork();
+            return None;
+        }
+        Some(Box::new(Running {
+            world: self.world.try_clone()?,
+            session: None,
+            ..*self
+        }))
     }
 
     fn finish(self: Box<Self>) -> Run {

@@ -3,7 +3,7 @@
 use netsplit::{NodeId, Time, counterexample};
 
 use super::current_step;
-use super::director::Orders;
+use super::director::{Order, Orders};
 use super::environment::{Environment, Processes};
 use super::lookout::Lookout;
 use super::probe::Probe;
@@ -119,6 +119,28 @@ impl Control {
     ) {
         env.probe = probe.map(Box::new);
         self.director = director;
+    }
+
+    /// Clones of it and of its environment, for a run without a runtime. They have orders of their own.
+    pub(super) fn clone_with<'a>(&self, env: &Environment<'a>) -> (Control, Environment<'a>) {
+        let mut env = env.clone();
+        let mut control = Control {
+            has_begun: self.has_begun,
+            recovers: self.recovers,
+            events_at_this_time: self.events_at_this_time,
+            most_queued: self.most_queued,
+            panic: self.panic.clone(),
+            lookout: self.lookout.clone(),
+            ..Control::new(&env, self.seed, Runtime::plain())
+        };
+        let probe = env.probe.take().map(|probe| *probe);
+        let director = self.director.as_ref().map(Orders::detached);
+        control.attach(&mut env, probe, director);
+        (control, env)
+    }
+
+    pub(super) fn order(&mut self, order: Order) {
+        self.director.get_or_insert_default().push(order);
     }
 
     pub(super) fn enter(&self, env: &Environment) -> Entered {

@@ -9,7 +9,7 @@ use super::environment::{Environment, Processes};
 const LEAST_STEPS: u64 = 100;
 const STEPS_FOR_AN_OPERATION: u64 = 2;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Lookout {
     next_step: u64,
     /// The invocations and responses at the last check.
@@ -39,4 +39,14 @@ impl Lookout {
         let mut expected = env.setup.expect.violated.iter();
         env.over |= !violated.is_empty() && expected.all(|it| violated.contains(it));
     }
+}
+
+/// Whether the history so far is not linearizable, although the run promises that. No fault excuses that, and no later operation mends it.
+/// Other guarantees of state machines need the fault log, which is complete only at the end of the run.
+pub(super) fn violates_linearizability(env: &Environment, nodes: &dyn Processes) -> bool {
+    let mut histories = CheckerHistories::new(nodes.history(), false);
+    env.setup.checkers.iter().any(|declared| {
+        declared.name == "linearizable"
+            && declared.holds_so_far(&mut histories, &env.log) == Some(false)
+    })
 }

@@ -306,6 +306,31 @@ impl<'a, M: Mode> World<'a, M> {
         self.env.schedule.drop_later_faults();
     }
 
+    /// Gives it an order, which it obeys when it continues.
+    pub(crate) fn order(&mut self, order: director::Order) {
+        self.control.order(order);
+    }
+
+    /// Whether its history so far is not linearizable, although the run promises that.
+    pub(crate) fn violates_linearizability(&self) -> bool {
+        lookout::violates_linearizability(&self.env, &self.nodes)
+    }
+
+    /// A clone, if the mode and all parts of this run allow one. Its processes must share no state.
+    pub(crate) fn try_clone(&self) -> Option<World<'a, M>> {
+        // The condition is a constant, so that the rest is compiled only for modes that use it.
+        if const { M::EXTRAS.cloning.is_none() } {
+            return None;
+        }
+        let nodes = self.nodes.try_clone(&M::EXTRAS.cloning?)?;
+        let (control, env) = self.control.clone_with(&self.env);
+        Some(World {
+            env,
+            nodes,
+            control,
+        })
+    }
+
     /// Takes the remaining steps.
     pub fn run(self) -> RunResult<M> {
         self.finish().0

@@ -18,6 +18,7 @@ const MAX_SCANNED: usize = 8;
 
 /// Timers of a process. Each has at most one queued event, at or before its due time. So a timer that is set again and
 /// again, as an election timeout is, adds no events to the queue.
+#[derive(Clone)]
 pub(crate) struct Timers<T> {
     timers: Vec<TimerState<T>>,
     /// Index of each timer, by its hash: a node of a large mesh has several timers for each other node.
@@ -33,6 +34,7 @@ pub(crate) struct Timers<T> {
 }
 
 /// State of a timer. [`Time::NEVER`] stands for none, since a large mesh has millions of timers.
+#[derive(Clone)]
 struct TimerState<T> {
     timer: T,
     due: Time,

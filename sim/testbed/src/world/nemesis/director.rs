@@ -53,6 +53,11 @@ impl Orders {
         self.queue().push_back(order);
     }
 
+    /// The same orders in a queue of their own.
+    pub(crate) fn detached(&self) -> Orders {
+        Orders(Arc::new(Mutex::new(self.queue().clone())))
+    }
+
     fn pop(&self) -> Option<Order> {
         self.queue().pop_front()
     }

@@ -5,6 +5,7 @@ pub(super) mod any_message;
 mod cluster_view;
 mod dispatch;
 mod effects;
+mod fork;
 mod invariants;
 pub(crate) mod meter;
 pub(super) mod node;

@@ -29,6 +29,7 @@ pub(crate) struct Node<M: Mode> {
 }
 
 /// Effect that waits for a flush before other nodes may see it.
+#[derive(Clone)]
 pub(crate) enum OutwardEffect<P: Protocol> {
     Send(NodeId, P::Message),
     Open(StreamId),
@@ -47,6 +48,7 @@ impl<P: Protocol> OutwardEffect<P> {
 }
 
 /// Input or timer that waits for its process.
+#[derive(Clone)]
 pub(crate) enum QueuedInput<P: Protocol> {
     Input(Input<P>),
     Timer(usize),

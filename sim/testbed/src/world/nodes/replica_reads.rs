@@ -9,6 +9,7 @@ use netsplit_checkers::history::History;
 use crate::load::Replica;
 
 /// The final reads that take several requests: for each its next request, and how many more it may have.
+#[derive(Clone)]
 pub(crate) struct FollowUps<R>(SortedMap<(Key, NodeId, u32), (R, u32)>);
 
 impl<R> Default for FollowUps<R> {

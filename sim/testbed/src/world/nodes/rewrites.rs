@@ -29,11 +29,13 @@ const BYTES_PER_MESSAGE: u64 = 8;
 type Records<M> = Vec<Result<<M as netsplit::Protocol>::Record, Damage>>;
 
 /// The rewrite that is being checked; one at a time.
+#[derive(Clone)]
 pub(crate) struct Rewrites<M: Mode> {
     pending: Option<Pending<M>>,
     spent_bytes: u64,
 }
 
+#[derive(Clone)]
 struct Pending<M: Mode> {
     slot: usize,
     life: netsplit::Incarnation,
