@@ -7,6 +7,7 @@ use std::convert::Infallible;
 use std::ops::ControlFlow;
 
 use netsplit::{NegativeControl, NodeId, OpKind, Span};
+use netsplit_checkers::profile::Property;
 use netsplit_testbed::modes::AnyMode;
 use netsplit_testbed::run::claims::{CONTROLS, ClaimKind, Claims, Evidence, Ledger};
 use netsplit_testbed::run::tested::Scope;
@@ -135,7 +136,11 @@ fn missed_guarantees(setup: &Setup, control: NegativeControl, run: &Run) -> Vec<
     let bound = setup
         .checkers
         .iter()
-        .filter(|checker| checker.controls().contains(&control));
+        .filter(|checker| checker.controls().contains(&control))
+        // Beside `linearizable`, clients may write a key again before the final reads, since that guarantee shows each loss.
+        .filter(|checker| {
+            setup.contract.is_audited || !checker.profile.has(Property::IsDurability)
+        });
     let mut names: Vec<&'static str> = Vec::from_iter(bound.map(|checker| checker.name));
     // Clients that choose their own requests need not make any after the faults.
     names.extend(
