@@ -41,10 +41,6 @@ pub enum Purpose {
     Resolver(u32),
     /// Generated scenario, by attempt: a mode may reject the first ones.
     Scenario(u32),
-    /// Theme of a generated scenario, by attempt.
-    Theme(u32),
-    /// Bandwidth of a generated scenario.
-    Bandwidth,
     /// Random numbers that a process draws itself, by host; the ordinal is its incarnation.
     Process(u32),
     /// Choice of the crashes whose last write is not overwritten.
@@ -88,9 +84,7 @@ impl Key {
             Purpose::Resolver(host) => (9, host, 0),
             Purpose::Scenario(attempt) => (10, attempt, 0),
             Purpose::Uptime(host) => (11, host, 0),
-            Purpose::Theme(attempt) => (12, attempt, 0),
             Purpose::Process(host) => (13, host, 0),
-            Purpose::Bandwidth => (14, 0, 0),
             Purpose::SparedKeys => (15, 0, 0),
         };
         let place = u64::from(a) << 32 | u64::from(b);

@@ -47,7 +47,7 @@ pub(super) fn generator(
 
 /// The nodes, the network and the load of a seed.
 fn without_faults(seed: u64, overrides: Overrides, workload: &Workload) -> Source {
-    let mut draws = Key::new(seed, Purpose::Bandwidth).stream();
+    let mut draws = Key::new(seed, Purpose::Scenario(0)).stream();
     let mut below = |end: usize| draws.next_draw().below(end as u64) as usize;
     let nodes = [2, 3, 3, 4, 5, 5][below(6)];
     let (rates, latencies): (_, &[&str]) = match workload.name {

@@ -98,13 +98,13 @@ fn has_margin(system: &System) -> bool {
     system.clock_margin.is_none_or(|it| it >= SMALLEST_FAULT)
 }
 
-fn generate_step(sampler: &mut Sampler) -> String {
+fn generate_step(sampler: &mut Sampler) -> Value {
     let margin = &mut sampler.system.clock_margin;
     let most = margin.unwrap_or(Span::secs(3600));
     let by = sampler.rng.span(Span::millis(10), most);
     *margin = margin.map(|margin| margin - by);
     let sign = sampler.rng.one(&["", "-"]);
-    format!("{{ on = {}, by = \"{sign}{by}\" }}", sampler.target())
+    table!(on = sampler.target(), by = format!("{sign}{by}")).into()
 }
 
 /// A frozen clock falls behind by the duration.

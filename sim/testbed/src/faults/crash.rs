@@ -3,15 +3,18 @@
 use super::prelude::*;
 
 kinds! {
-    crash: Processes => |reader, on| read(reader, on, CrashKind::Crash), generate = |sampler| sampler.target_or_client();
-    power_loss: Processes => |reader, on| read(reader, on, CrashKind::PowerLoss), comes_with = &[], generate = target_of_power_loss;
+    crash: Processes => |reader, on| read(reader, on, CrashKind::Crash),
+        does = &[(TakesAway, 1), (Restarts, 1)], generate = |sampler| sampler.target_or_client();
+    power_loss: Processes => |reader, on| read(reader, on, CrashKind::PowerLoss),
+        comes_with = &[], does = &[(TakesAway, 1), (Restarts, 1)], generate = target_of_power_loss;
     // A second row for the generator: a whole zone, or all nodes, lose power. That finds bugs which single crashes do not.
-    power_loss: Processes, comes_with = &[], generate = |sampler| quoted(if sampler.system.has_zones { "any_zone" } else { "all" });
+    power_loss: Processes, comes_with = &[], generate = |sampler| if sampler.system.has_zones { "any_zone" } else { "all" }.into();
     wipe: Processes => |reader, on| read(reader, on, CrashKind::Wipe),
-        is_possible = |system| system.fault_model.lost_servers > 0, comes_with = &[], loses_data = true, generate = target_of_disk_loss;
+        is_possible = |system| system.fault_model.lost_servers > 0, comes_with = &[], loses_data = true, does = &[(Damages, 1)], generate = target_of_disk_loss;
     corrupt_disk: Disk => |reader, on| read(reader, on, CrashKind::Corrupt),
-        is_possible = |system| system.fault_model.lost_servers > 0, loses_data = true, generate = target_of_disk_loss;
-    stop: Processes => |reader, on| read(reader, on, CrashKind::Stop), comes_with = &[], generate = |sampler| sampler.target_or_most();
+        is_possible = |system| system.fault_model.lost_servers > 0, loses_data = true, does = &[(Damages, 1)], generate = target_of_disk_loss;
+    stop: Processes => |reader, on| read(reader, on, CrashKind::Stop),
+        comes_with = &[], does = &[(TakesAway, 1), (Restarts, 1)], generate = |sampler| sampler.target_or_most();
 }
 
 /// Way in which a node goes down.
@@ -42,28 +45,28 @@ fn read(reader: &Reader, names: &Spanned<Names>, how: CrashKind) -> Read {
 }
 
 /// A crash resets the streams of a client; only a lost machine leaves them half open.
-fn target_of_power_loss(sampler: &mut Sampler) -> String {
+fn target_of_power_loss(sampler: &mut Sampler) -> Value {
     let mode = sampler.system.mode;
     match mode.client_streams && sampler.rng.often(mode.generator.clients) {
-        true => quoted(sampler.rng.one(&["c1", "clients"])),
+        true => sampler.rng.one(&["c1", "clients"]).into(),
         false => sampler.target_or_most(),
     }
 }
 
 /// A target that is not known to have more servers than may lose their disks, since such a fault never strikes.
-fn target_of_disk_loss(sampler: &mut Sampler) -> String {
+fn target_of_disk_loss(sampler: &mut Sampler) -> Value {
     let (target, servers) = (sampler.target(), sampler.system.servers);
     let mut classes = sampler.system.mode.servers.iter();
-    let size = match classes.find(|class| quoted(&class.name) == target) {
+    let size = match classes.find(|class| target.as_str() == Some(&class.name)) {
         Some(class) => servers
             .iter()
             .filter(|id| id.letter() == class.letter)
             .count(),
-        None if target == quoted("minority") => (servers.len() - 1) / 2,
+        None if target.as_str() == Some("minority") => (servers.len() - 1) / 2,
         None => 1,
     };
     if size > sampler.system.fault_model.lost_servers as usize {
-        return quoted("any");
+        return "any".into();
     }
     target
 }

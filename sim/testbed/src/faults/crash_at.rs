@@ -60,18 +60,18 @@ fn point(reader: &Reader, file: &CrashAtFile) -> Read<CrashPoint> {
     }
 }
 
-fn generate(sampler: &mut Sampler) -> String {
+fn generate(sampler: &mut Sampler) -> Value {
     let on = sampler.target();
     let messages = sampler.system.mode.messages;
     let point = match sampler.rng.below(if messages.is_empty() { 2 } else { 4 }) {
-        0 => "after = \"write\"".to_owned(),
-        1 => "after = \"flush\"".to_owned(),
+        0 => table!(on = on, after = "write"),
+        1 => table!(on = on, after = "flush"),
         _ => {
-            let message = quoted(sampler.rng.one(messages));
-            format!("before = {message}, nth = {}", sampler.rng.between(1, 3))
+            let (message, nth) = (sampler.rng.one(messages), sampler.rng.between(1, 3));
+            table!(on = on, before = message, nth = nth)
         }
     };
-    format!("{{ on = {on}, {point} }}")
+    point.into()
 }
 
 impl Behavior for CrashPoint {

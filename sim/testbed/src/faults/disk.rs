@@ -4,8 +4,8 @@ use super::prelude::*;
 
 kinds! {
     slow_disk: Disk => |reader, it| read(reader, &it.on, DiskFault::Slow(reader.factor(&it.factor)?)),
-        generate = |sampler| sampler.slowdown();
-    stall_disk: Disk => |reader, on| read(reader, on, DiskFault::Stalled), timing = Timing::Flapping;
+        does = &[(Dulls, 1)], aim = slow_down, generate = |sampler| sampler.slowdown();
+    stall_disk: Disk => |reader, on| read(reader, on, DiskFault::Stalled), does = &[(Dulls, 1)], timing = Timing::Flapping;
     fail_writes: Disk => |reader, on| read(reader, on, DiskFault::FailingWrites);
     disk_full: Disk => |reader, on| read(reader, on, DiskFault::Full);
     // A program may give up a disk whose sync has failed, so repetitions would take one server after another.

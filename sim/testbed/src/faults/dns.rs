@@ -103,15 +103,15 @@ fn changes_list(fault: &FaultSpec, stale: &FaultSpec, length: Span) -> bool {
     overlaps(starts) || overlaps(ends) || fault.flap.is_some() && overlaps((starts.0, ends.1))
 }
 
-fn generate(sampler: &mut Sampler) -> String {
+fn generate(sampler: &mut Sampler) -> Value {
     let (answer, fault) = sampler.rng.one(&ANSWERS);
     // A stale list is wrong only if a server is removed meanwhile.
-    sampler.companion = (fault == DnsFault::Stale).then_some(("dns_remove", "\"any\""));
-    let on = match sampler.system.mode.has_clients {
-        true => r#"["all", "clients"]"#,
-        false => r#""all""#,
+    sampler.companion = (fault == DnsFault::Stale).then(|| ("dns_remove", "any".into()));
+    let on: Value = match sampler.system.mode.has_clients {
+        true => vec!["all", "clients"].into(),
+        false => "all".into(),
     };
-    format!("{{ on = {on}, answer = \"{answer}\" }}")
+    table!(on = on, answer = answer).into()
 }
 
 /// A wrong answer, or else the removal of servers.

@@ -26,10 +26,12 @@ fn read(reader: &Reader, file: &DropQueueFile) -> Read {
     Ok(Fault::DropQueue { on, queue, share })
 }
 
-fn generate(sampler: &mut Sampler) -> String {
-    let queue = quoted(sampler.rng.one(&sampler.system.mode.queues));
-    let share = sampler.rng.one(&["", ", share = 0.5"]);
-    format!("{{ on = \"any\", queue = {queue}{share} }}")
+fn generate(sampler: &mut Sampler) -> Value {
+    let queue = sampler.rng.one(&sampler.system.mode.queues);
+    match sampler.rng.often(50) {
+        true => table!(on = "any", queue = queue).into(),
+        false => table!(on = "any", queue = queue, share = 0.5).into(),
+    }
 }
 
 pub(super) struct DropQueue(pub(super) &'static str, pub(super) Chance);

@@ -9,6 +9,7 @@ use toml::Value;
 use super::target::{self, Candidates, Group};
 use super::{Fault, FaultAction, FaultSpec, Reader, Sampler, System};
 use crate::random::Stream;
+use crate::random::rng::Rng;
 
 /// Result of reading a part of a scenario file.
 pub(crate) type Read<T = Fault> = Result<T, ScenarioError>;
@@ -39,8 +40,12 @@ pub struct FaultKind {
     pub(crate) comes_with: &'static [&'static str],
     /// Whether it can take data that was on the disk, which no system survives on all servers.
     pub(crate) loses_data: bool,
-    /// Generates the value, as TOML.
-    pub(crate) generate: fn(&mut Sampler) -> String,
+    /// What it does to a server, each with a weight. A motif that asks for a [`Harm`] draws among the kinds by these weights.
+    pub(crate) does: &'static [(Harm, usize)],
+    /// The value with which a motif aims it at one target.
+    pub(crate) aim: fn(&mut Rng, Value) -> Value,
+    /// Generates a value with random targets.
+    pub(crate) generate: fn(&mut Sampler) -> Value,
     pub(crate) timing: Timing,
     /// Generates the duration, within these bounds.
     pub(crate) duration: fn(&mut Sampler, Span, Span) -> SpanRange,
@@ -70,6 +75,19 @@ pub enum Facility {
     NameService,
     /// Real servers, with their signals, files and versions.
     Operator,
+}
+
+/// What a fault does to the server that it hits.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Harm {
+    /// The other servers have to go on without it.
+    TakesAway,
+    /// It starts anew.
+    Restarts,
+    /// It falls behind without noticing.
+    Dulls,
+    /// It loses or misreads what it has stored.
+    Damages,
 }
 
 /// Keys for the duration that a generated fault gets.
@@ -104,6 +122,8 @@ impl FaultKind {
                 _ => &[],
             },
             loses_data: false,
+            does: &[],
+            aim: |_, target| target,
             generate: |sampler| sampler.target(),
             timing: Timing::Lasting,
             duration: |sampler, least, most| sampler.rng.range(least, most),

@@ -9,7 +9,8 @@ kinds! {
     drop: Links => |reader, it| read_plain(reader, it, LinkFault::Drop),
         is_possible = has_links, comes_with = &[], generate = generate, timing = Timing::Flapping;
     clog: Links => |reader, it| read_plain(reader, it, LinkFault::Clog),
-        is_possible = has_links, comes_with = &[], generate = generate, timing = Timing::Flapping;
+        is_possible = has_links, comes_with = &[], generate = generate, timing = Timing::Flapping,
+        does = &[(TakesAway, 1), (Dulls, 1)], aim = |rng, target| either_way(rng, target).into();
     slow_link: Links => |reader, it| read(reader, [&it.from, &it.to], &it.message, LinkFault::Slow(reader.factor(&it.factor)?)),
         comes_with = &[], generate = slow_link;
     flaky_link: Links => read_flaky,
@@ -67,55 +68,52 @@ fn has_links(system: &System) -> bool {
     !system.mode.runs_programs || system.servers.len() > 1
 }
 
-fn generate(sampler: &mut Sampler) -> String {
+fn generate(sampler: &mut Sampler) -> Value {
     match sampler.system.mode.runs_programs {
-        true => format!("{{ {} }}", sampler.two_sides(false)),
-        false => format!("{{ {} }}", links(sampler)),
+        true => sampler.two_sides(false).into(),
+        false => links(sampler).into(),
     }
 }
 
-fn slow_link(sampler: &mut Sampler) -> String {
+fn slow_link(sampler: &mut Sampler) -> Value {
     let factor = sampler.rng.one(&[3, 10, 30]);
-    let (links, factor) = match sampler.system.mode.runs_programs {
+    let (mut links, factor) = match sampler.system.mode.runs_programs {
         // The timeouts of programs are made for production, and far longer than the latency.
-        true => (format!("from = {}", sampler.target_or_most()), 3 * factor),
+        true => (table!(from = sampler.target_or_most()), 3 * factor),
         false => (links(sampler), factor),
     };
-    format!("{{ {links}, factor = {factor} }}")
+    links.extend(table!(factor = factor));
+    links.into()
 }
 
 /// Sender, receiver or kind of message; at least one of them.
-fn links(sampler: &mut Sampler) -> String {
-    let kinds = sampler.system.mode.messages;
-    let message = format!("message = {}", quoted(sampler.rng.one(kinds)));
+fn links(sampler: &mut Sampler) -> Table {
+    let message = sampler.rng.one(sampler.system.mode.messages);
     let (from, to) = (sampler.target(), sampler.target());
-    let count = sampler.rng.between(1, 2) as usize;
-    let all = vec![
-        message.clone(),
-        format!("from = {from}"),
-        format!("to = {to}"),
-    ];
-    let mut keys = sampler.rng.some(all, count);
     // No link leads from a node to itself.
     let mut single = ["that_node"].into_iter().chain(sampler.system.mode.chief());
-    if from == to && !keys.contains(&message) && single.any(|it| quoted(it) == from) {
+    let is_loop = from == to && single.any(|name| from.as_str() == Some(name));
+    let all = table!(message = message, from = from, to = to);
+    let count = sampler.rng.between(1, 2) as usize;
+    let mut keys = sampler.rng.some(Vec::from_iter(all), count);
+    if is_loop && keys.iter().all(|(key, _)| key != "message") {
         keys.truncate(1);
     }
-    keys.join(", ")
+    Table::from_iter(keys)
 }
 
-fn flaky_link(sampler: &mut Sampler) -> String {
+fn flaky_link(sampler: &mut Sampler) -> Value {
     let mut keys = PACKET_FAULTS.to_vec();
     keys.retain(|key| !sampler.system.mode.excludes(key));
     let count = sampler.rng.between(1, 4) as usize;
-    let keys = sampler.rng.some(keys, count);
-    let mut one = |key| format!("{key} = 0.{:02}", sampler.rng.between(1, 30));
-    let noise: Vec<String> = keys.into_iter().map(&mut one).collect();
-    let ends = match sampler.system.mode.runs_programs {
-        true => r#"from = "all", to = "all", "#,
-        false => "",
+    let mut link = match sampler.system.mode.runs_programs {
+        true => table!(from = "all", to = "all"),
+        false => Table::new(),
     };
-    format!("{{ {ends}{} }}", noise.join(", "))
+    for key in sampler.rng.some(keys, count) {
+        link.insert(key.into(), super::percent(sampler.rng.between(1, 30)));
+    }
+    link.into()
 }
 
 /// Link rule whose nodes are not bound yet.

@@ -32,10 +32,12 @@ mod tests;
 /// Imports that most faults need.
 mod prelude {
     pub(super) use netsplit::{NodeId, Span, SpanRange, Time};
-    pub(super) use netsplit_format::{alternatives::Names, fault_file::FaultFile, source::quoted};
-    pub(super) use toml::{Spanned, Value};
+    pub(super) use netsplit_format::{alternatives::Names, fault_file::FaultFile};
+    pub(super) use toml::{Spanned, Table, Value};
 
+    pub(super) use super::kind::Harm::{Damages, Dulls, Restarts, TakesAway};
     pub(super) use super::kind::{Behavior, Bound, Labels, Part, Pinned, Timing, kinds, names};
+    pub(super) use super::sampler::{either_way, slow_down, table};
     pub(super) use super::target::{self, Candidates, Group, Target, has_only_clients};
     pub(super) use super::{
         Fault, FaultAction, FaultKind, FaultSpec, Pairs, Read, Reader, Sampler, System,
@@ -48,13 +50,13 @@ use toml::Value;
 
 use self::kind::{Behavior, Labels};
 pub use self::kind::{Facility, FaultKind};
-pub(crate) use self::kind::{Read, Timing};
+pub(crate) use self::kind::{Harm, Read, Timing};
 pub use self::link::PACKET_FAULTS;
 use self::link_rule::{LinkFault, LinkRule};
 pub use self::operator::Operation;
 pub(crate) use self::operator::Order;
 pub(crate) use self::reader::{FaultLimits, FindsRemedy, ModeFacts, Reader, Remedy};
-pub(crate) use self::sampler::{Sampler, System};
+pub(crate) use self::sampler::{Sampler, System, percent};
 use self::target::{Candidates, Group, PartitionShape};
 pub use self::{
     clock::ClockFault, crash::CrashKind, crash_at::CrashPoint, disk::DiskFault, dns::DnsFault,

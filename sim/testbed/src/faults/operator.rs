@@ -20,7 +20,7 @@ kinds! {
     new_address: Operator => |reader, on| read(reader, on, |_| true, Order::Restart(MachineEvent::NewAddress)),
         is_possible = |system| system.mode.hosts_programs;
     corrupt_file: Operator => read_damage, is_possible = |system| system.mode.hosts_programs,
-        loses_data = true, generate = generate_damage;
+        loses_data = true, does = &[(Damages, 1)], generate = generate_damage;
 }
 
 /// What is done to real servers, and the classes that allow it.
@@ -193,7 +193,7 @@ fn read_damage(reader: &Reader, CorruptFile { on, files, by }: &CorruptFile) -> 
 }
 
 /// A class that passes a test, and a target among its servers.
-fn draw_class<'a>(sampler: &mut Sampler<'a>, test: fn(&Operable) -> bool) -> (&'a Class, String) {
+fn draw_class<'a>(sampler: &mut Sampler<'a>, test: fn(&Operable) -> bool) -> (&'a Class, Value) {
     let System { mode, servers, .. } = sampler.system;
     let class = sampler.rng.one(&Vec::from_iter(
         mode.servers.iter().filter(|it| test(&it.operable)),
@@ -201,8 +201,8 @@ fn draw_class<'a>(sampler: &mut Sampler<'a>, test: fn(&Operable) -> bool) -> (&'
     let own = Vec::from_iter(servers.iter().filter(|it| it.letter() == class.letter));
     let target = match mode.servers.len() {
         1 => sampler.target_or_most(),
-        _ if own.is_empty() || sampler.rng.often(30) => quoted(&class.name),
-        _ => quoted(&sampler.rng.one(&own).to_string()),
+        _ if own.is_empty() || sampler.rng.often(30) => (*class.name).into(),
+        _ => sampler.rng.one(&own).to_string().into(),
     };
     (class, target)
 }
@@ -211,40 +211,34 @@ fn draw_word(sampler: &mut Sampler, words: &[String]) -> Value {
     sampler.rng.one(&Vec::from_iter(words)).as_str().into()
 }
 
-fn generate_signal(sampler: &mut Sampler) -> String {
+fn generate_signal(sampler: &mut Sampler) -> Value {
     let (class, on) = draw_class(sampler, |it| !it.signals.is_empty());
-    format!(
-        "{{ on = {on}, send = {} }}",
-        draw_word(sampler, &class.operable.signals)
-    )
+    table!(on = on, send = draw_word(sampler, &class.operable.signals)).into()
 }
 
-fn generate_command(sampler: &mut Sampler) -> String {
+fn generate_command(sampler: &mut Sampler) -> Value {
     let (class, on) = draw_class(sampler, |it| !it.commands.is_empty());
-    format!(
-        "{{ on = {on}, command = {} }}",
-        draw_word(sampler, &class.operable.commands)
-    )
+    let command = draw_word(sampler, &class.operable.commands);
+    table!(on = on, command = command).into()
 }
 
 /// Half of them are for all servers, and the others leave a mixed cluster.
-fn generate_change(sampler: &mut Sampler) -> String {
+fn generate_change(sampler: &mut Sampler) -> Value {
     let some = draw_class(sampler, has_versions).1;
     let on = if sampler.rng.often(50) {
-        quoted("all")
+        "all".into()
     } else {
         some
     };
-    format!(
-        "{{ on = {on}, pause_between = \"{}\" }}",
-        sampler.rng.span(Span::millis(100), Span::secs(3))
-    )
+    let gap = sampler.rng.span(Span::millis(100), Span::secs(3));
+    table!(on = on, pause_between = gap.to_string()).into()
 }
 
 /// It waits for its companion, and so turns an upgrade back that is under way.
-fn generate_downgrade(sampler: &mut Sampler) -> String {
-    sampler.companion = Some(("upgrade", r#"{ on = "all", pause_between = "1s" }"#));
-    r#"{ on = "all" }"#.to_owned()
+fn generate_downgrade(sampler: &mut Sampler) -> Value {
+    let upgrade = table!(on = "all", pause_between = "1s");
+    sampler.companion = Some(("upgrade", upgrade.into()));
+    table!(on = "all").into()
 }
 
 /// Short enough for several turns.
@@ -252,7 +246,7 @@ fn downtime(sampler: &mut Sampler, least: Span, most: Span) -> SpanRange {
     sampler.rng.range(least, most.min(Span::secs(2)))
 }
 
-fn generate_damage(sampler: &mut Sampler) -> String {
+fn generate_damage(sampler: &mut Sampler) -> Value {
     let has_patterns: fn(&Operable) -> bool = |it| !it.damaged_files.is_empty();
     let (class, on) = draw_class(
         sampler,
@@ -262,14 +256,12 @@ fn generate_damage(sampler: &mut Sampler) -> String {
             |_| true
         },
     );
-    let files = match &class.operable.damaged_files[..] {
-        [] => String::new(),
-        patterns => format!(", files = {}", draw_word(sampler, patterns)),
-    };
-    format!(
-        "{{ on = {on}{files}, by = {} }}",
-        quoted(sampler.rng.one(&HARMS))
-    )
+    let mut damage = table!(on = on);
+    if let patterns @ [_, ..] = &class.operable.damaged_files[..] {
+        damage.extend(table!(files = draw_word(sampler, patterns)));
+    }
+    damage.extend(table!(by = sampler.rng.one(&HARMS)));
+    damage.into()
 }
 
 impl Behavior for &Operation {

@@ -7,10 +7,12 @@ use super::prelude::*;
 
 kinds! {
     partition: Links => read,
-        is_possible = |system| system.servers.len() > 1, generate = generate, timing = Timing::Flapping, pin = pin;
+        is_possible = |system| system.servers.len() > 1, generate = generate, timing = Timing::Flapping, pin = pin,
+        does = &[(TakesAway, 3)], aim = |_, target| isolation(target);
     partition_one_way: Links => |reader, it| reader.ends(&it.from, &it.to).map(|(from, to)| Fault::OneWayPartition { from, to }),
         is_possible = |system| system.servers.len() > 1, comes_with = &[],
-        generate = |sampler| format!("{{ {} }}", sampler.two_sides(false)), timing = Timing::Flapping;
+        generate = |sampler| sampler.two_sides(false).into(), timing = Timing::Flapping,
+        does = &[(TakesAway, 1)], aim = |rng, target| either_way(rng, target).into();
 }
 
 /// Shape of a partition of unnamed servers.
@@ -101,15 +103,20 @@ fn read(reader: &Reader, apart: &Spanned<Apart>) -> Read {
     }
 }
 
-fn generate(sampler: &mut Sampler) -> String {
+fn generate(sampler: &mut Sampler) -> Value {
     let servers = sampler.system.servers.len();
     let shapes = PartitionShape::ALL;
     let possible = shapes.iter().filter(|(_, _, least)| servers >= *least);
-    let mut all: Vec<String> = possible.map(|(name, ..)| format!("\"{name}\"")).collect();
-    for _ in 0..all.len() {
-        all.push(format!("[{}, \"others\"]", sampler.target()));
+    let names = Vec::from_iter(possible.map(|(name, ..)| *name));
+    match sampler.rng.often(50) {
+        true => sampler.rng.one(&names).into(),
+        false => isolation(sampler.target()),
     }
-    sampler.rng.one(&all)
+}
+
+/// The sides that part a target from the other servers.
+fn isolation(target: Value) -> Value {
+    vec![target, "others".into()].into()
 }
 
 fn pin(key: &str, value: &Value, groups: &[Vec<NodeId>]) -> Pinned {

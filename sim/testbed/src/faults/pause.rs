@@ -4,7 +4,7 @@ use super::prelude::*;
 
 kinds! {
     pause: Processes => |reader, on| reader.group(on).map(Fault::Pause),
-        comes_with = &[], generate = |sampler| sampler.target_or_client(), timing = Timing::Flapping;
+        comes_with = &[], does = &[(TakesAway, 1), (Dulls, 2)], generate = |sampler| sampler.target_or_client(), timing = Timing::Flapping;
 }
 
 pub(super) struct Pause;

@@ -48,17 +48,15 @@ fn certain_nodes(reader: &Reader, group: &Group) -> u64 {
     nodes.filter(is_named).count() as u64
 }
 
-fn generate(sampler: &mut Sampler) -> String {
+fn generate(sampler: &mut Sampler) -> Value {
     let gap = sampler.rng.span(Span::millis(10), Span::secs(2));
-    let mut ways = vec![("crash", ""), ("stop", ", stop = true")];
-    ways.retain(|(key, _)| !sampler.system.mode.excludes(key));
-    // A program may name this fault alone.
-    let graceful = if ways.is_empty() {
-        ""
-    } else {
-        sampler.rng.one(&ways).1
-    };
-    format!("{{ on = \"all\", pause_between = \"{gap}\"{graceful} }}")
+    let mut rolling = table!(on = "all", pause_between = gap.to_string());
+    // A program may name this fault alone, and then gets crashes.
+    let mode = sampler.system.mode;
+    if !mode.excludes("stop") && (mode.excludes("crash") || sampler.rng.often(50)) {
+        rolling.extend(table!(stop = true));
+    }
+    rolling.into()
 }
 
 /// A turn is a crash or a stop.

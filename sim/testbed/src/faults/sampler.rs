@@ -1,7 +1,7 @@
 //! Context in which the values of faults are generated.
 
 use netsplit::{FaultModel, NodeId, Span};
-use netsplit_format::source::quoted;
+use toml::{Table, Value};
 
 use super::ModeFacts;
 use crate::random::rng::Rng;
@@ -11,6 +11,32 @@ const AT_EVENT: usize = 50;
 
 /// Percentage of the crashes, pauses and delays of programs that hit a majority or all of them.
 const MOST_SERVERS: usize = 40;
+
+/// A table with these keys and values.
+macro_rules! table {
+    ($($key:ident = $value:expr),+) => {
+        toml::Table::from_iter([$((stringify!($key).to_owned(), toml::Value::from($value))),+])
+    };
+}
+pub(super) use table;
+
+/// A probability in percent, as a scenario has it.
+pub(crate) fn percent(share: u32) -> Value {
+    Value::Float(f64::from(share) / 100.0)
+}
+
+/// The links from a target to the other servers, or those in the other direction.
+pub(super) fn either_way(rng: &mut Rng, target: Value) -> Table {
+    match rng.often(50) {
+        true => table!(from = target, to = "others"),
+        false => table!(from = "others", to = target),
+    }
+}
+
+/// A target with the factor by which a motif slows it down.
+pub(super) fn slow_down(rng: &mut Rng, target: Value) -> Value {
+    table!(on = target, factor = rng.one(&[10, 50, 200])).into()
+}
 
 /// System for which faults are generated.
 pub(crate) struct System<'a> {
@@ -55,14 +81,14 @@ pub(crate) struct Sampler<'a> {
     /// Event that the present fault waits for.
     pub(crate) after: Option<&'a str>,
     /// Key and value of a fault without which the present one has no effect. The two get the same exact times.
-    pub(crate) companion: Option<(&'static str, &'static str)>,
+    pub(crate) companion: Option<(&'static str, Value)>,
 }
 
 impl Sampler<'_> {
     /// One server, or those of a role or class.
-    pub(super) fn target(&mut self) -> String {
+    pub(super) fn target(&mut self) -> Value {
         if self.after.is_some() && self.rng.often(AT_EVENT) {
-            return "\"that_node\"".into();
+            return "that_node".into();
         }
         if let Some(role) = self.system.mode.chief()
             && self.rng.often(if self.system.mode.runs_programs {
@@ -71,7 +97,7 @@ impl Sampler<'_> {
                 30
             })
         {
-            return quoted(role);
+            return role.into();
         }
 
         let mut all = vec!["any"; 4];
@@ -82,39 +108,38 @@ impl Sampler<'_> {
         if self.system.servers.len() > 2 {
             all.push("minority");
         }
-        quoted(self.rng.one(&all))
+        self.rng.one(&all).into()
     }
 
     /// The keys `from` and `to`: from the clients to a group, or else a group and the other servers in either order.
-    pub(super) fn two_sides(&mut self, from_clients: bool) -> String {
-        let others = quoted(if from_clients { "clients" } else { "others" });
+    pub(super) fn two_sides(&mut self, from_clients: bool) -> Table {
         let one = self.target();
-        match self.rng.often(50) && !from_clients {
-            true => format!("from = {one}, to = {others}"),
-            false => format!("from = {others}, to = {one}"),
+        match from_clients {
+            true => table!(from = "clients", to = one),
+            false => either_way(self.rng, one),
         }
     }
 
     /// A target, or for programs often most servers. The list of the faults that they survive has no limit on the number.
-    pub(super) fn target_or_most(&mut self) -> String {
+    pub(super) fn target_or_most(&mut self) -> Value {
         match self.system.mode.runs_programs && self.rng.often(MOST_SERVERS) {
-            true => quoted(self.rng.one(&["majority", "all"])),
+            true => self.rng.one(&["majority", "all"]).into(),
             false => self.target(),
         }
     }
 
     /// The same, or as often as the mode asks for it a client.
-    pub(super) fn target_or_client(&mut self) -> String {
+    pub(super) fn target_or_client(&mut self) -> Value {
         let mode = self.system.mode;
         match self.rng.often(mode.generator.clients) && mode.has_clients {
-            true => quoted("c1"),
+            true => "c1".into(),
             false => self.target_or_most(),
         }
     }
 
     /// A target with the factor by which it is slow.
-    pub(super) fn slowdown(&mut self) -> String {
+    pub(super) fn slowdown(&mut self) -> Value {
         let factor = self.rng.one(&[10, 40, 100]);
-        format!("{{ on = {}, factor = {factor} }}", self.target())
+        table!(on = self.target(), factor = factor).into()
     }
 }

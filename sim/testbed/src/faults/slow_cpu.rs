@@ -5,7 +5,8 @@ use netsplit_format::fault_file::SlowFile;
 use super::prelude::*;
 
 kinds! {
-    slow_cpu: Processor => read, is_possible = |system| system.costs, generate = |sampler| sampler.slowdown();
+    slow_cpu: Processor => read, is_possible = |system| system.costs,
+        does = &[(Dulls, 1)], aim = slow_down, generate = |sampler| sampler.slowdown();
 }
 
 fn read(reader: &Reader, SlowFile { on, factor }: &SlowFile) -> Read {

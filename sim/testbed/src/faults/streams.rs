@@ -6,7 +6,7 @@ use super::prelude::*;
 
 kinds! {
     reset_streams: Streams => |reader, it| read_ends(reader, &it.from, &it.to).map(|(from, to)| Fault::ResetStreams { from, to }),
-        is_possible = is_possible, generate = |sampler| format!("{{ {} }}", ends(sampler)), timing = Timing::Instant;
+        is_possible = is_possible, generate = |sampler| ends(sampler).into(), timing = Timing::Instant;
     stall_streams: Streams => read_stall, is_possible = is_possible, generate = generate_stall;
 }
 
@@ -38,14 +38,17 @@ fn is_possible(system: &System) -> bool {
     system.mode.streams && (system.mode.client_streams || system.servers.len() > 1)
 }
 
-fn ends(sampler: &mut Sampler) -> String {
+fn ends(sampler: &mut Sampler) -> Table {
     let from_clients = sampler.system.servers.len() == 1 || sampler.rng.often(25);
     sampler.two_sides(from_clients && sampler.system.mode.client_streams)
 }
 
-fn generate_stall(sampler: &mut Sampler) -> String {
-    let directions = ["", ", direction = \"to\"", ", direction = \"from\""];
-    format!("{{ {}{} }}", ends(sampler), sampler.rng.one(&directions))
+fn generate_stall(sampler: &mut Sampler) -> Value {
+    let mut stall = ends(sampler);
+    if let Some(direction) = sampler.rng.one(&[None, Some("to"), Some("from")]) {
+        stall.extend(table!(direction = direction));
+    }
+    stall.into()
 }
 
 /// A stall in these directions, or else a reset.

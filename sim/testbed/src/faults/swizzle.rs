@@ -4,7 +4,7 @@ use super::prelude::*;
 
 kinds! {
     swizzle: Links => |reader, on| reader.group(on).map(Fault::Swizzle),
-        is_possible = |system| system.servers.len() > 1, comes_with = &["clog"], generate = |_| quoted("all"), pin = pin;
+        is_possible = |system| system.servers.len() > 1, comes_with = &["clog"], generate = |_| "all".into(), pin = pin;
 }
 
 /// A part is a clog of the links from its node, and one of the links to it.

@@ -25,7 +25,7 @@ pub(super) struct Limited {
 impl Limited {
     /// Limits of a seed, if it has any. They are the same in each attempt, so an invalid one is reported instead of skipped.
     pub(super) fn choose(mode: &ModeInfo, seed: u64) -> Option<Limited> {
-        let mut rng = Rng::of_bandwidth(seed);
+        let mut rng = Rng::of("bandwidth", seed);
         if mode.bandwidth_limits.is_empty() || seed % PERIOD != PERIOD - 1 {
             return None;
         }

@@ -5,7 +5,7 @@
 use netsplit_format::document::Document;
 use serde_json::Value;
 
-use super::plan::percent;
+use crate::faults::percent;
 use crate::random::rng::Rng;
 use crate::scenario::ModeInfo;
 
@@ -98,7 +98,8 @@ mod tests {
     fn sizes_and_keys_surround_the_limits_of_the_options() {
         let mut mode = ModeInfo::of_test(&[]);
         mode.options_with = |_| serde_json::json!({ "log": { "batch_bytes": 512 }, "cache": 8, "huge_size": 1 << 30 });
-        let edges = Vec::from_iter((0..20).map(|seed| choose(&mode, &mut Rng::new(seed, 0), "")));
+        let edges =
+            Vec::from_iter((0..20).map(|seed| choose(&mode, &mut Rng::of("edges", seed), "")));
         let start = [0, 511, 512, 513];
         assert!(edges.iter().all(|edges| edges.sizes.starts_with(&start)));
         let keys = std::collections::BTreeSet::from_iter(edges.iter().flat_map(|it| it.keys));
@@ -110,6 +111,6 @@ mod tests {
         let mut mode = ModeInfo::of_test(&[]);
         mode.options_with = |_| Value::Null;
         mode.smallest_value = 16;
-        assert_eq!(choose(&mode, &mut Rng::new(0, 0), "").sizes, [16]);
+        assert_eq!(choose(&mode, &mut Rng::of("edges", 0), "").sizes, [16]);
     }
 }

@@ -2,7 +2,6 @@
 
 use super::clocks;
 use crate::faults::{Facility, FaultKind, PACKET_FAULTS, System, kinds};
-use crate::random::rng::Rng;
 use crate::scenario::{ModeInfo, ScenarioError, Setup};
 
 /// Checks the names of faults in [`netsplit::Mode::EXCLUDED_FAULTS`] and [`netsplit::Extras::themes`].
@@ -33,33 +32,14 @@ pub(super) fn system<'a>(mode: &'a ModeInfo, scenario: &'a Setup) -> System<'a> 
     }
 }
 
-/// Kinds of faults that a scenario can have.
+/// Kinds of faults that a scenario can have, and that can affect its mode.
 pub(super) fn possible(mode: &ModeInfo, scenario: &Setup) -> Vec<&'static FaultKind> {
     let system = system(mode, scenario);
     let is_possible = |kind: &&FaultKind| !mode.excludes(kind.key) && (kind.is_possible)(&system);
-    kinds().filter(is_possible).collect()
-}
-
-pub(super) fn can_affect(mode: &ModeInfo, kind: &FaultKind) -> bool {
-    !mode.unaffected_by.contains(&kind.key) && (mode.has_disks || kind.needs != Facility::Disk)
-}
-
-/// Replaces the chosen kinds that cannot affect the mode by others. They are not left out before the choice, so that what a mode declares
-/// changes only the scenarios that would have had such a kind.
-pub(super) fn effective(
-    rng: &mut Rng,
-    mode: &ModeInfo,
-    scenario: &Setup,
-    mut chosen: Vec<&'static FaultKind>,
-) -> Vec<&'static FaultKind> {
-    let wanted = chosen.len();
-    chosen.retain(|kind| can_affect(mode, kind));
-    if chosen.len() < wanted {
-        let mut others = possible(mode, scenario);
-        others.retain(|kind| can_affect(mode, kind) && chosen.iter().all(|it| it.key != kind.key));
-        chosen.extend(rng.some(others, wanted - chosen.len()));
-    }
-    chosen
+    let can_affect = |kind: &&FaultKind| {
+        !mode.unaffected_by.contains(&kind.key) && (mode.has_disks || kind.needs != Facility::Disk)
+    };
+    kinds().filter(is_possible).filter(can_affect).collect()
 }
 
 #[cfg(test)]

@@ -7,8 +7,10 @@
 use netsplit::OpKind;
 
 use super::bandwidth::Limited;
-use super::plan::{FaultEffect, percent};
+use super::motifs::Motif;
+use super::plan::FaultEffect;
 use super::stage::Stage;
+use crate::faults::percent;
 use crate::faults::target::Target;
 use crate::scenario::ModeInfo;
 
@@ -29,9 +31,15 @@ pub(super) fn weight(kind: OpKind) -> Option<u32> {
     }
 }
 
+pub(super) const LOSSY_CLIENTS: Motif = Motif {
+    name: "lossy clients",
+    weight: |stage| 100 * usize::from(stage.shape.has_hot_key),
+    play: lossy_clients,
+};
+
 /// Adds a fault that loses half of the messages of every second client, or delays them if the mode needs every message.
 /// The other clients have no fault, so checkers still hold them to every guarantee.
-pub(super) fn lossy_clients(stage: &mut Stage) {
+fn lossy_clients(stage: &mut Stage) {
     let mut keys = ["loss", "reorder"].into_iter();
     if let Some(key) = keys.find(|key| stage.has_packet_fault(key)) {
         let links = FaultEffect::link("flaky_link", stage.every_second_client(), Target::All);

@@ -3,7 +3,7 @@
 //! Each scenario has a few kinds of faults, a few operations and options, and goes to extremes in them: a fault that is
 //! always present hides the effects of others (swarm testing: Groce et al., ISSTA 2012). Most scenarios have a
 //! `theme`: some choices are fixed, and faults start right after the protocol events that matter. Most are short (`scale`), and many of
-//! these have `dense` faults, or `motifs` with a `load_shape`. One in seven has inputs at their `edges`.
+//! these have dense faults, or coupled `motifs` with a `load_shape`. One in seven has inputs at their `edges`.
 //!
 //! One scenario in sixteen has no faults. There the slightest delay shows, for which a fault is an excuse elsewhere.
 //! One in nine has limited `bandwidth`, if the mode declares limits. Up to one in 31 of the others has a `quiet_end`,
@@ -14,19 +14,16 @@
 //! mode gets them only in one scenario of four, and only if it has clients, whose guarantees they test.
 //!
 //! Programs bring their system in a `swept_file`, and name the faults that they survive (`survives`). They get their faults from the same
-//! function as every mode, `faults::add`.
+//! function as every mode, `Draft::add_faults`.
 //!
-//! Each family of faults is a function of a `stage`, and adds to a `plan`. The finished plan is printed as a scenario file, since errors and
+//! Each family of faults is a motif: a function of a `stage` that adds to a `plan`. The finished plan is printed as a scenario file, since errors and
 //! reports name its lines. That file can be kept, shrunk and run again with the same digest.
 
 mod bandwidth;
 mod black_box;
 mod clocks;
-mod combined;
-mod dense;
 mod edges;
 mod fault_kinds;
-mod faults;
 mod hot_key;
 mod load_shape;
 mod motifs;
@@ -53,6 +50,7 @@ use self::bandwidth::Limited;
 pub(crate) use self::bandwidth::describe_limits;
 pub use self::black_box::BlackBox;
 pub(crate) use self::load_shape::MANY_KEYS;
+use self::motifs::Draft;
 use self::outline::{Outline, Shape};
 pub use self::overrides::{Overrides, parse_options};
 pub use self::pace::Pace;
@@ -273,10 +271,7 @@ fn candidate(generator: &ScenarioGenerator, attempt: u32) -> Result<Plan, Scenar
             (shape, outline, setup) = (plain, other, read);
         }
     }
-    let keeps_bounds = outline
-        .themed
-        .as_ref()
-        .is_none_or(|it| it.theme.keeps_bounds);
+    let keeps_bounds = outline.theme.is_none_or(|theme| theme.keeps_bounds);
     let quiet_end = quiet_end::choose(mode, seed, &setup, !generator.options.is_empty())
         .filter(|_| keeps_bounds);
     if quiet_end.is_some() {
@@ -289,9 +284,16 @@ fn candidate(generator: &ScenarioGenerator, attempt: u32) -> Result<Plan, Scenar
         return Ok(outline.plan);
     }
     let (mut plan, mode) = (outline.plan, outline.narrowed.as_ref().unwrap_or(mode));
-    let sources = [outline.rng, Rng::of_dense(seed, attempt)];
-    faults::add(&mut plan, mode, &setup, shape, outline.themed, sources);
-    if !plan.motifs.is_empty() {
+    let draft = Draft {
+        mode,
+        setup: &setup,
+        shape,
+        theme: outline.theme,
+        seed,
+        attempt,
+    };
+    draft.add_faults(&mut plan);
+    if shape.coupled_from.is_some() {
         (plan.shape, plan.pace) = (Some(shape.load), generator.pace.story());
     }
     if mode.has_disks {

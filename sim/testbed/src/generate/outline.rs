@@ -2,6 +2,7 @@
 
 use std::fmt::Write as _;
 
+use netsplit::generator::Theme;
 use netsplit::{OpKind, Span};
 use netsplit_format::document::Document;
 use netsplit_format::source::{key, quoted};
@@ -13,7 +14,7 @@ use super::option_lines::{lines_of, set_option};
 use super::plan::{Plan, text};
 use super::scale::Scale;
 use super::theme::Themed;
-use super::{ATTEMPTS, Overrides, ScenarioGenerator, clocks, edges, hot_key};
+use super::{Overrides, ScenarioGenerator, clocks, edges, hot_key};
 use crate::name::Class;
 use crate::random::rng::Rng;
 use crate::scenario::ModeInfo;
@@ -27,10 +28,10 @@ const MOST_CLIENTS: u32 = 8;
 /// A shape of the load has readers for so many servers.
 const SHAPED_SERVERS: u32 = 3;
 
-/// Percentage of the dense scenarios that have motifs, and the same in a mode whose themes aim at its own events.
+/// Percentage of the dense scenarios that have coupled motifs, and the same in a mode whose themes aim at its own events.
 const MOTIFS: usize = 30;
 const MOTIFS_BESIDE_THEMES: usize = 15;
-/// A scenario with motifs has at least so many beats for them.
+/// A scenario with coupled motifs has at least so many beats for them.
 const BEATS_OF_MOTIFS: u64 = 12;
 
 /// Choices for an outline. Some depend on the configuration, and so on a first outline.
@@ -43,17 +44,17 @@ pub(super) struct Shape {
     pub(super) omits_admin: bool,
     pub(super) has_hot_key: bool,
     pub(super) omits_packet_faults: bool,
-    /// The time of its first motif, if it has motifs.
-    pub(super) motifs_from: Option<Span>,
+    /// The time at which its coupled motifs begin, if it has any.
+    pub(super) coupled_from: Option<Span>,
     pub(super) load: LoadShape,
     /// Whether a motif may silence the clients.
     pub(super) may_silence: bool,
 }
 
 impl Shape {
-    /// Gives some dense scenarios motifs and a shape of the load. Code that netsplit knows nothing of has more of them.
+    /// Gives some dense scenarios coupled motifs and a shape of the load. Code that netsplit knows nothing of has more of them.
     pub(super) fn choose_motifs(&mut self, generator: &ScenarioGenerator) {
-        let (mode, mut rng) = (&generator.mode, Rng::of_motifs(generator.seed));
+        let (mode, mut rng) = (&generator.mode, Rng::of("shape", generator.seed));
         if self.scale == Scale::Dense
             && !self.has_hot_key
             && rng.often(if mode.themes.is_empty() {
@@ -63,7 +64,7 @@ impl Shape {
             })
         {
             let beat = mode.beat(mode.generator.storm.min);
-            self.motifs_from = Some(generator.pace.start.unwrap_or(beat) + beat / 2);
+            self.coupled_from = Some(generator.pace.start.unwrap_or(beat) + beat / 2);
             let has_reads = mode.operations.iter().any(|it| it.does == OpKind::Read);
             self.load = LoadShape::choose(
                 &mut rng,
@@ -77,7 +78,7 @@ impl Shape {
     /// The duration of its fault phase, for one that was drawn for the full scale.
     fn duration(self, generator: &ScenarioGenerator, full: Span) -> Span {
         let (usual, start) = (self.scale.duration(full), generator.pace.start);
-        let duration = match self.motifs_from {
+        let duration = match self.coupled_from {
             Some(from) => usual.max(from + generator.mode.beat(full) * BEATS_OF_MOTIFS),
             None => usual + start.map_or(Span::ZERO, |it| it - it.min(full / 8)),
         };
@@ -104,8 +105,7 @@ pub(super) struct Outline {
     pub(super) plan: Plan,
     /// Clocks that are not in the plan yet, since their limits depend on the configuration.
     pub(super) clock: ClockSetup,
-    pub(super) rng: Rng,
-    pub(super) themed: Option<Themed>,
+    pub(super) theme: Option<Theme>,
     /// The mode without the faults that the theme excludes, and with the cluster of the options.
     pub(super) narrowed: Option<ModeInfo>,
 }
@@ -117,7 +117,7 @@ impl Outline {
             Some(fixed) => shape.scale.nodes(rng, &[fixed]).to_owned(),
             None => nodes(mode, rng, shape.scale),
         };
-        let mut rng = Rng::new(seed, attempt);
+        let mut rng = Rng::of_attempt("outline", seed, attempt);
         let duration = rng.span(mode.generator.storm.min, mode.generator.storm.max);
         let duration = shape.duration(generator, duration);
         let limited =
@@ -163,7 +163,7 @@ impl Outline {
         };
         if mode.has_clients && !mode.operations.is_empty() {
             let lines = options.strip_prefix(OPTIONS).unwrap_or_default();
-            let edges = || edges::choose(mode, &mut Rng::of_dense(seed, ATTEMPTS), lines);
+            let edges = || edges::choose(mode, &mut Rng::of("edges", seed), lines);
             let edges = shape.has_edges.then(edges);
             let (themed, limited) = (themed.as_ref(), limited.as_ref());
             let keys = edges.as_ref().and_then(|edges| edges.keys);
@@ -175,8 +175,7 @@ impl Outline {
         Outline {
             plan,
             clock,
-            rng,
-            themed,
+            theme: themed.map(|themed| themed.theme),
             narrowed,
         }
     }
@@ -208,7 +207,7 @@ fn environment(mode: &ModeInfo, rng: &mut Rng, limited: Option<&Limited>, shape:
     }
     for (key, most) in [("loss", 20), ("duplicate", 50), ("reorder", 50)] {
         if rng.often(20) && allows(key) {
-            // Drawn in any case, so that the later choices stay the same.
+            // An outline that is drawn again without these must have the same options, since only the first is read.
             let share = rng.between(1, most);
             if shape.quiet_end.is_none() && !shape.omits_packet_faults {
                 line(format!("{key} = 0.{share:03}"));

@@ -31,7 +31,7 @@ pub struct Pace {
 impl Pace {
     /// The pace of one scenario. Half of them go by the time that clients need, so that these reach a new chief while a fault lasts.
     pub(super) fn of_seed(&self, seed: u64) -> Pace {
-        let of_clients = self.outage.filter(|_| Rng::of_pace(seed).often(50));
+        let of_clients = self.outage.filter(|_| Rng::of("pace", seed).often(50));
         let of_clients = of_clients.map(|it| Span::millis(it.as_nanos() / 10_000_000 * 7));
         Pace {
             failover: self.failover.max(of_clients),

@@ -13,7 +13,7 @@ use crate::scenario::{ScenarioError, Source};
 /// Change of a complete scenario.
 pub(super) type Edit = Box<dyn Fn(&mut Document)>;
 
-/// The scenario of one seed. Each family of faults adds to its lists.
+/// The scenario of one seed. Each motif adds to its lists.
 #[derive(Default)]
 pub(super) struct Plan {
     pub(super) path: String,
@@ -92,6 +92,11 @@ impl Plan {
         effect: FaultEffect,
     ) -> &mut PlannedFault {
         self.faults.push_mut(PlannedFault::new(at, effect))
+    }
+
+    /// The number of its steps and faults.
+    pub(super) fn strikes(&self) -> usize {
+        self.steps.len() + self.faults.len()
     }
 
     /// Moves all its steps, faults and loads later.
@@ -215,20 +220,15 @@ impl PlannedFault {
 }
 
 impl FaultEffect {
-    /// A fault whose value is a target, or a list of targets.
-    pub(super) fn on(key: &'static str, targets: impl Into<Value>) -> FaultEffect {
-        let value = targets.into();
+    /// A fault with its whole value, such as a target or a list of targets.
+    pub(super) fn on(key: &'static str, value: impl Into<Value>) -> FaultEffect {
+        let value = value.into();
         FaultEffect { key, value }
     }
 
     /// A fault whose value is a table, which [`FaultEffect::with`] fills.
     pub(super) fn of(key: &'static str) -> FaultEffect {
         FaultEffect::on(key, Table::new())
-    }
-
-    /// A fault whose kind has generated its own value, as TOML.
-    pub(super) fn sampled(key: &'static str, value: &str) -> FaultEffect {
-        FaultEffect::on(key, value.parse::<Value>().expect("a kind generates TOML"))
     }
 
     pub(super) fn partition(one: impl Into<Value>, other: impl Into<Value>) -> FaultEffect {
@@ -270,11 +270,6 @@ impl From<Target> for Value {
 
 pub(super) fn later(times: SpanRange, by: Span) -> SpanRange {
     SpanRange::new(times.min + by, times.max + by)
-}
-
-/// A probability in percent, as a scenario has it.
-pub(super) fn percent(share: u32) -> Value {
-    Value::Float(f64::from(share) / 100.0)
 }
 
 /// A value that a scenario has as a string.

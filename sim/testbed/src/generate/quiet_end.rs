@@ -9,6 +9,7 @@ use netsplit::{NodeId, Span, SpanRange};
 
 use super::bandwidth::Limited;
 use super::clocks;
+use super::motifs::Motif;
 use super::plan::FaultEffect;
 use super::stage::Stage;
 use crate::faults::target::Target;
@@ -53,8 +54,25 @@ pub(super) fn choose(
     (is_chosen && needed > Span::ZERO).then(|| needed + setup.length / 2)
 }
 
+pub(super) const DEAD_CLIENT: Motif = Motif {
+    name: "dead client",
+    weight,
+    play: dead_client,
+};
+
+pub(super) const DEAD_MEMBER: Motif = Motif {
+    name: "dead member",
+    weight,
+    play: dead_member,
+};
+
+fn weight(stage: &Stage) -> usize {
+    100 * usize::from(stage.shape.quiet_end.is_some())
+}
+
 /// Crashes the last client for the rest of the fault phase, if the mode removes dead clients and two others remain.
-pub(super) fn dead_client(stage: &mut Stage, quiet_end: Span) {
+fn dead_client(stage: &mut Stage) {
+    let quiet_end = stage.shape.quiet_end.unwrap_or_default();
     let (mode, setup) = (stage.mode, stage.setup);
     let clients = setup.workload.clients;
     let crashes_clients = mode.generator.clients > 0 && !mode.excludes("crash");
@@ -66,13 +84,14 @@ pub(super) fn dead_client(stage: &mut Stage, quiet_end: Span) {
 }
 
 /// Takes a member away for longer than its detection may take, in a membership protocol that survives that.
-pub(super) fn dead_member(stage: &mut Stage, quiet_end: Span) {
+fn dead_member(stage: &mut Stage) {
+    let quiet_end = stage.shape.quiet_end.unwrap_or_default();
     let (length, terms) = (stage.setup.length, stage.setup.membership.as_ref());
     let Some(terms) = terms.filter(|terms| terms.members.len() > 1) else {
         return;
     };
     let mut kinds = vec!["crash", "power_loss", "pause"];
-    kinds.retain(|kind| stage.has_repeated(kind));
+    kinds.retain(|kind| stage.has(kind));
     if !kinds.is_empty() {
         let kind = stage.rng.one(&kinds);
         let member = Target::Node(stage.rng.one(&terms.members));

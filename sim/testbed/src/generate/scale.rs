@@ -29,13 +29,13 @@ pub(super) enum Scale {
     Calm,
     /// The same with fewer defaults.
     Short,
-    /// The same in a small cluster, with [dense](super::dense) faults and more requests of operators.
+    /// The same in a small cluster, with dense faults and more requests of operators.
     Dense,
 }
 
 impl Scale {
     pub(super) fn of(mode: &ModeInfo, seed: u64, is_fault_free: bool) -> Scale {
-        let mut rng = Rng::of_scale(seed);
+        let mut rng = Rng::of("scale", seed);
         let is_slow = Limited::choose(mode, seed).is_some();
         if rng.often(if is_fault_free {
             FULL_WITHOUT_FAULTS
@@ -128,7 +128,7 @@ mod tests {
     #[test]
     fn rates_of_short_runs_reach_both_bounds_and_are_mostly_low() {
         for (slow, fast) in [(2, 60), (10, 200), (5, 5), (5, 7), (1, 4)] {
-            let rate = |seed| Scale::Short.rate(&mut Rng::new(seed, 0), slow, fast);
+            let rate = |seed| Scale::Short.rate(&mut Rng::of("rate", seed), slow, fast);
             let mut rates = Vec::from_iter((0..4000).map(rate));
             rates.sort_unstable();
             assert_eq!((rates[0], rates[3999]), (slow, fast));

@@ -1,34 +1,43 @@
-//! What a family of faults works with: the system, a random source, and the plan to which it adds.
+//! What a motif works with: the system, a random source, and the plan to which it adds.
 //!
-//! Every family is a function of a [`Stage`]. Lengths are in *beats*: a beat is the time of a failover.
+//! Every motif is a function of a [`Stage`]. Lengths are in *beats*: a beat is the time of a failover.
 
-use std::mem;
 use std::ops::Range;
 
 use netsplit::generator::Theme;
 use netsplit::{NodeId, Span};
 
 use super::fault_kinds;
+use super::motifs::Draft;
 use super::outline::Shape;
 use super::plan::{FaultEffect, Plan, PlannedFault};
 use crate::faults::target::Target;
 use crate::faults::world_event::WorldEvent;
-use crate::faults::{FaultKind, Sampler, Timing};
+use crate::faults::{FaultKind, Harm, Sampler, Timing, kinds};
 use crate::name::texts;
 use crate::random::rng::Rng;
 use crate::scenario::{ModeInfo, Setup};
 
 /// Faults that keep a server from the others.
-pub(super) const AWAY: &[&str] = &[
-    "partition",
-    "partition",
-    "partition",
-    "partition_one_way",
-    "clog",
-    "pause",
-    "crash",
-    "power_loss",
-];
+pub(super) const AWAY: Harm = Harm::TakesAway;
+
+/// The kinds of faults that a motif asks for: all that do some [`Harm`], or those with some keys. A key that stands twice is twice as likely.
+pub(super) trait Wanted: Copy {
+    fn weight(self, kind: &FaultKind) -> usize;
+}
+
+impl Wanted for Harm {
+    fn weight(self, kind: &FaultKind) -> usize {
+        let does = kind.does.iter().find(|(harm, _)| *harm == self);
+        does.map_or(0, |(_, weight)| *weight)
+    }
+}
+
+impl<const N: usize> Wanted for &[&str; N] {
+    fn weight(self, kind: &FaultKind) -> usize {
+        self.iter().filter(|key| **key == kind.key).count()
+    }
+}
 
 /// Percentage of faults that hit the chief, if there is one.
 const AT_CHIEF: usize = 70;
@@ -39,7 +48,9 @@ pub(super) struct Stage<'a> {
     /// The scenario without its faults.
     pub(super) setup: &'a Setup,
     pub(super) shape: Shape,
+    pub(super) theme: Option<Theme>,
     pub(super) plan: &'a mut Plan,
+    /// The random source of the present motif.
     pub(super) rng: Rng,
     pub(super) beat: Span,
     /// Events that faults can wait for: those of the theme, or else all that the servers report.
@@ -47,41 +58,32 @@ pub(super) struct Stage<'a> {
     /// The time of the present motif.
     pub(super) window: Range<Span>,
     /// Kinds of faults that the system survives, and that can affect it.
-    possible: Vec<&'static FaultKind>,
+    pub(super) possible: Vec<&'static FaultKind>,
 }
 
 impl<'a> Stage<'a> {
-    pub(super) fn new(
-        mode: &'a ModeInfo,
-        setup: &'a Setup,
-        shape: Shape,
-        theme: Theme,
-        plan: &'a mut Plan,
-        rng: Rng,
-    ) -> Stage<'a> {
-        let mut possible = fault_kinds::possible(mode, setup);
-        possible.retain(|kind| fault_kinds::can_affect(mode, kind));
+    pub(super) fn new(draft: &Draft<'a>, plan: &'a mut Plan) -> Stage<'a> {
+        let (mode, setup, theme) = (draft.mode, draft.setup, draft.theme);
         Stage {
             mode,
             setup,
-            shape,
+            shape: draft.shape,
+            theme,
             plan,
-            rng,
+            rng: draft.rng("stage"),
             beat: mode.beat(setup.length),
-            events: match theme.after {
+            events: match theme.unwrap_or(Theme::DEFAULT).after {
                 [] => texts(&mode.events),
                 events => events.to_vec(),
             },
             window: Span::ZERO..setup.length,
-            possible,
+            possible: fault_kinds::possible(mode, setup),
         }
     }
 
-    /// Adds faults with another random source, so that their draws change no other choice.
-    pub(super) fn drawing_from(&mut self, rng: &mut Rng, add: impl FnOnce(&mut Stage)) {
-        mem::swap(&mut self.rng, rng);
-        add(self);
-        mem::swap(&mut self.rng, rng);
+    /// Whether the plan has a motif already.
+    pub(super) fn has_played(&self, motif: &str) -> bool {
+        self.plan.motifs.contains(&motif)
     }
 
     /// Whether the system can have a kind of fault.
@@ -91,15 +93,16 @@ impl<'a> Stage<'a> {
                 || !["partition", "partition_one_way", "clog"].contains(&key))
     }
 
-    pub(super) fn has_any(&self, keys: &[&str]) -> bool {
-        keys.iter().any(|key| self.has(key))
+    pub(super) fn has_any(&self, wanted: impl Wanted) -> bool {
+        !self.kinds(wanted).is_empty()
     }
 
-    /// Whether the system can have a kind of fault again and again.
-    pub(super) fn has_repeated(&self, key: &str) -> bool {
-        let system = fault_kinds::system(self.mode, self.setup);
-        let mut kinds = self.possible.iter();
-        kinds.any(|kind| kind.key == key && (kind.may_repeat)(&system))
+    /// Those of the wanted kinds that the system can have, one for each key.
+    pub(super) fn kinds(&self, wanted: impl Wanted) -> Vec<&'static FaultKind> {
+        let mut kinds = self.possible.clone();
+        kinds.dedup_by_key(|kind| kind.key);
+        kinds.retain(|kind| wanted.weight(kind) > 0 && self.has(kind.key));
+        kinds
     }
 
     /// Whether links may be flaky in this way, such as by `loss`.
@@ -113,13 +116,17 @@ impl<'a> Stage<'a> {
     }
 
     /// One of these kinds of faults, or else any that keeps a server away.
-    pub(super) fn kind(&mut self, keys: &[&'static str]) -> &'static str {
-        let is_limited = self.mode.only_without_power.is_some();
-        let is_free = |key: &&str| self.has(key) && (*key != "power_loss" || !is_limited);
-        let possible =
-            [keys, AWAY].map(|keys| Vec::from_iter(keys.iter().copied().filter(is_free)));
-        let possible = possible.iter().find(|keys| !keys.is_empty());
-        possible.map_or("power_loss", |keys| self.rng.one(keys))
+    pub(super) fn kind(&mut self, wanted: impl Wanted) -> &'static str {
+        let key = self.draw_kind(wanted).or_else(|| self.draw_kind(AWAY));
+        key.unwrap_or("power_loss")
+    }
+
+    /// The key of a wanted kind that may hit any server.
+    fn draw_kind(&mut self, wanted: impl Wanted) -> Option<&'static str> {
+        let mut kinds = self.kinds(wanted);
+        kinds.retain(|kind| kind.key != "power_loss" || self.mode.only_without_power.is_none());
+        let weights = Vec::from_iter(kinds.iter().map(|kind| (kind.key, wanted.weight(kind))));
+        self.rng.weighted(&weights)
     }
 
     /// The server with the role that matters most, if there is such a role.
@@ -198,18 +205,10 @@ impl<'a> Stage<'a> {
         at: Span,
         lasts: Span,
     ) -> &mut PlannedFault {
-        let effect = match kind {
-            "partition" => FaultEffect::partition(target, Target::Others),
-            "partition_one_way" | "clog" => match self.rng.often(50) {
-                true => FaultEffect::link(kind, target, Target::Others),
-                false => FaultEffect::link(kind, Target::Others, target),
-            },
-            "slow_disk" | "slow_cpu" => {
-                FaultEffect::slowdown(kind, target, self.rng.one(&[10, 50, 200]))
-            }
-            _ => FaultEffect::on(kind, target),
-        };
-        self.plan.add(at, lasts, effect)
+        let row = kinds().find(|row| row.key == kind);
+        let aim = row.expect("a motif names kinds that exist").aim;
+        let value = aim(&mut self.rng, target.into());
+        self.plan.add(at, lasts, FaultEffect::on(kind, value))
     }
 
     /// Adds a fault that lasts for the whole fault phase.
@@ -231,9 +230,9 @@ impl<'a> Stage<'a> {
     pub(super) fn sample(&mut self, kind: &FaultKind, at: Span) {
         let lasts = self.beats(5, 50);
         let mut sampler = self.sampler();
-        let effect = FaultEffect::sampled(kind.key, &(kind.generate)(&mut sampler));
+        let effect = FaultEffect::on(kind.key, (kind.generate)(&mut sampler));
         if let Some((key, value)) = sampler.companion {
-            self.plan.add(at, lasts, FaultEffect::sampled(key, value));
+            self.plan.add(at, lasts, FaultEffect::on(key, value));
         }
         match kind.timing {
             Timing::Instant => self.plan.add_instant(at, effect),

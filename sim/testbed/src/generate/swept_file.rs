@@ -8,20 +8,19 @@ use netsplit_format::document::Document;
 use toml::{Table, Value};
 
 use super::load_shape::LoadShape;
+use super::motifs::Draft;
 use super::outline::Shape;
-use super::plan::{Plan, PlannedFault, later, text};
+use super::plan::{Plan, later, text};
 use super::scale::Scale;
 use super::theme::Themed;
 use super::{
-    Overrides, Pace, ScenarioGenerator, fault_kinds, faults, is_fault_free, path_of, survives,
-    swept_load,
+    Overrides, Pace, ScenarioGenerator, fault_kinds, is_fault_free, path_of, survives, swept_load,
 };
 use crate::faults::kinds;
-use crate::faults::target::Target;
 use crate::random::rng::Rng;
 use crate::scenario::{ModeInfo, ScenarioError, Setup};
 
-/// Percentage of the scenarios that have motifs, and of the others that have dense faults. The rest have a few random ones.
+/// Percentage of the scenarios that have coupled motifs, and of the others that have dense faults. The rest have a few random ones.
 const MOTIFS: usize = 75;
 const DENSE: usize = 33;
 
@@ -193,7 +192,7 @@ impl SweptFile {
     /// The plan of a seed. It has no `violated`, which is about the faults of the file.
     pub(super) fn plan(&self, mut mode: ModeInfo, pace: &Pace, seed: u64) -> Plan {
         let mut document = self.document.with_faults(Vec::new());
-        let (mut setup, mut rng) = (self.setup.clone(), Rng::of_scale(seed));
+        let (mut setup, mut rng) = (self.setup.clone(), Rng::of("start", seed));
         let delays = self.choose_start(&mut document, seed, &mut rng);
         vary_delays(&mut document, &mut setup, &mode, delays);
         if document.at(&["expect", "violated"]).is_some() {
@@ -227,7 +226,7 @@ impl SweptFile {
         let duration =
             duration.max(calm + setup.expect.unavailable_with_majority.unwrap_or_default() * 2);
         plan.settings.set(&["duration"], text(duration));
-        let mut choices = Rng::of_motifs(seed);
+        let mut choices = Rng::of("shape", seed);
         shape_load(&mut plan, duration, Some(&mut choices));
         let load = plan.shape.unwrap_or_default();
         let mut shape = Shape {
@@ -236,7 +235,7 @@ impl SweptFile {
             ..Shape::default()
         };
         match (choices.often(MOTIFS), choices.often(DENSE)) {
-            (true, _) => shape.motifs_from = Some(Span::ZERO),
+            (true, _) => shape.coupled_from = Some(Span::ZERO),
             (false, is_dense) => shape.scale = if is_dense { Scale::Dense } else { Scale::Full },
         }
         move_steps(&mut plan.settings, calm..duration, &mut choices);
@@ -250,8 +249,15 @@ impl SweptFile {
         if has_links && choices.often(WITHOUT_RESTARTS) {
             mode.facts.excluded_faults.extend(RESTARTS);
         }
-        add_faults(&mut plan, &mode, &setup, shape, seed);
-        self.spare_all_but(victim, &mut plan);
+        let draft = Draft {
+            mode: &mode,
+            setup: &setup,
+            shape,
+            theme: Themed::choose(&mode, seed, 0, None).map(|themed| themed.theme),
+            seed,
+            attempt: 0,
+        };
+        draft.add_faults(&mut plan);
         give_ids(&mut plan);
         plan.pace = pace.story();
         plan.delayed(calm)
@@ -269,21 +275,6 @@ impl SweptFile {
             document.set(&["options", "start_seed"], Some(start.into()));
         }
         delays
-    }
-
-    /// Lets only the `victim` lose what is on its disk.
-    fn spare_all_but(&self, victim: NodeId, plan: &mut Plan) {
-        for PlannedFault { effect, .. } in &mut plan.faults {
-            let loses_data = kinds().any(|kind| kind.key == effect.key && kind.loses_data);
-            if loses_data || self.one_loses_power && effect.key == "power_loss" {
-                match &mut effect.value {
-                    Value::Table(table) => {
-                        drop(table.insert("on".into(), Target::Node(victim).into()))
-                    }
-                    target => *target = Target::Node(victim).into(),
-                }
-            }
-        }
     }
 }
 
@@ -338,28 +329,6 @@ fn lacks(name: &str) -> &'static str {
     kinds()
         .find(|it| it.key == name)
         .map_or("more servers", |it| it.lacks)
-}
-
-/// Adds the faults of a seed. A draw can come out empty, for example if no dense fault is of a kind that the system survives.
-fn add_faults(plan: &mut Plan, mode: &ModeInfo, setup: &Setup, mut shape: Shape, seed: u64) {
-    let bursts = plan.loads.len();
-    for attempt in 0..super::ATTEMPTS {
-        let themed = Themed::choose(mode, seed, attempt, None);
-        let sources = [Rng::new(seed, attempt), Rng::of_dense(seed, attempt)];
-        faults::add(plan, mode, setup, shape, themed, sources);
-        if plan.motifs.is_empty() {
-            plan.motifs.push(match shape.scale {
-                Scale::Dense => "dense faults",
-                _ => "random faults",
-            });
-        }
-        if !plan.faults.is_empty() || !plan.steps.is_empty() {
-            return;
-        }
-        plan.motifs.clear();
-        plan.loads.truncate(bursts);
-        (shape.scale, shape.motifs_from) = (Scale::Full, None);
-    }
 }
 
 /// Whether a file has phases of load of its own, or bounds that depend on its load.

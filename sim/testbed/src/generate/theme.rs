@@ -18,7 +18,7 @@ const OPTIONS: usize = 75;
 /// Theme of one scenario.
 pub(super) struct Themed {
     pub(super) theme: Theme,
-    pub(super) rng: Rng,
+    rng: Rng,
 }
 
 impl Themed {
@@ -29,7 +29,7 @@ impl Themed {
         attempt: u32,
         limited: Option<&Limited>,
     ) -> Option<Themed> {
-        let mut rng = Rng::of_theme(seed, attempt);
+        let mut rng = Rng::of_attempt("theme", seed, attempt);
         if !rng.often(SHARE) {
             return None;
         }

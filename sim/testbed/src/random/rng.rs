@@ -4,43 +4,20 @@ use netsplit::{Span, SpanRange};
 
 use crate::random::{Key, Purpose, Stream};
 
-/// Random source of one scenario.
+/// A random source for one generated scenario.
 pub(crate) struct Rng(Stream);
 
 impl Rng {
-    /// Source for a seed; `attempt` counts the scenarios that the mode has refused.
-    pub(crate) fn new(seed: u64, attempt: u32) -> Rng {
-        Rng(Key::new(seed, Purpose::Scenario(attempt)).stream())
+    /// The source for one purpose, such as the theme or a motif. A change of its draws changes no draw of another purpose.
+    pub(crate) fn of(purpose: &str, seed: u64) -> Rng {
+        Rng::of_attempt(purpose, seed, 0)
     }
 
-    /// Source for the theme of a scenario.
-    pub(crate) fn of_theme(seed: u64, attempt: u32) -> Rng {
-        Rng(Key::new(seed, Purpose::Theme(attempt)).stream())
-    }
-
-    /// Source for the bandwidth of a scenario.
-    pub(crate) fn of_bandwidth(seed: u64) -> Rng {
-        Rng(Key::new(seed, Purpose::Bandwidth).stream())
-    }
-
-    /// Source for the length and size of a scenario.
-    pub(crate) fn of_scale(seed: u64) -> Rng {
-        Rng::of_theme(seed, u32::MAX)
-    }
-
-    /// Source for the choice of motifs and of a shape of the load.
-    pub(crate) fn of_motifs(seed: u64) -> Rng {
-        Rng::of_theme(seed, u32::MAX - 1)
-    }
-
-    /// Source for the pace of a scenario.
-    pub(crate) fn of_pace(seed: u64) -> Rng {
-        Rng::of_theme(seed, u32::MAX - 2)
-    }
-
-    /// Source for the dense faults of a scenario.
-    pub(crate) fn of_dense(seed: u64, attempt: u32) -> Rng {
-        Rng::new(seed, u32::MAX - attempt)
+    /// The source for a purpose that draws anew when the mode refuses a scenario. `attempt` counts the refusals.
+    pub(crate) fn of_attempt(purpose: &str, seed: u64, attempt: u32) -> Rng {
+        let key = Key::new(seed, Purpose::Scenario(attempt));
+        let letters = purpose.bytes().map(u64::from);
+        Rng(letters.fold(key, Key::varied).stream())
     }
 
     /// One of these, with chances in proportion to their weights; none if all are 0.

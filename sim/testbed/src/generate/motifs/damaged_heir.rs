@@ -2,28 +2,25 @@
 //! what it has. While it only follows, no client sees what it has lost.
 
 use super::{Motif, Stage};
+use crate::faults::Harm;
 use crate::faults::target::Target;
-use crate::faults::{FaultKind, kinds};
 
 pub(super) const MOTIF: Motif = Motif {
     name: "damaged server takes over",
     weight: |stage| {
         let has_others = stage.setup.servers.len() > 2 && stage.has_any(BRIEFLY_AWAY);
-        6 * usize::from(has_others && stage.mode.loses_data.is_some() && !damage(stage).is_empty())
+        6 * usize::from(
+            has_others && stage.mode.loses_data.is_some() && stage.has_any(Harm::Damages),
+        )
     },
     play,
 };
 
 /// Faults that cause a failover, and leave the disk as it is.
-const BRIEFLY_AWAY: &[&str] = &["partition", "pause", "stop", "crash"];
-
-fn damage(stage: &Stage) -> Vec<&'static FaultKind> {
-    let is_damage = |key| ["corrupt_file", "corrupt_disk", "wipe"].contains(&key);
-    Vec::from_iter(kinds().filter(|kind| is_damage(kind.key) && stage.has(kind.key)))
-}
+const BRIEFLY_AWAY: &[&str; 4] = &["partition", "pause", "stop", "crash"];
 
 fn play(stage: &mut Stage) {
-    let (damage, mut others) = (damage(stage), stage.setup.servers.clone());
+    let (damage, mut others) = (stage.kinds(Harm::Damages), stage.setup.servers.clone());
     others.retain(|server| Some(*server) != stage.mode.loses_data);
     for mut at in stage.rounds(8) {
         // One strike often hits a file that does not matter.

@@ -1,29 +1,47 @@
-//! Motifs: faults that are coupled in their targets and times, in ways that have broken real systems.
+//! Motifs: the families of faults. Each is a function that adds to the plan of a scenario, so any two can overlap.
 //!
-//! A scenario has one to three, one after another. Each plays its round again and again, and leaves the system time to go on between
-//! them, so that there is something to lose.
+//! The faults of a *coupled* motif meet in their targets and times, in a way that has broken real systems. It plays its round again and
+//! again, and leaves the system time to go on between the rounds, so that there is something to lose. The other motifs last for the whole
+//! fault phase.
 //!
-//! To add one, write a file with a `MOTIF` and list it in [`ALL`].
+//! To add one, write a file with a `MOTIF` and list it in [`COUPLED`] or in [`THROUGHOUT`].
 
 mod aimed;
 mod blackout;
 mod damaged_heir;
+mod dense;
 mod handover;
+mod last_power_loss;
 mod late_links;
 mod lost_backlog;
+mod lost_caches;
+mod noise;
 mod one_way;
 mod operation;
+mod random;
+mod repeated_cuts;
+mod repeated_restarts;
 mod second_loss;
 mod short_reigns;
 mod silent_restart;
 mod split_election;
 mod two_faults;
 
+use netsplit::generator::Theme;
 use netsplit::{Span, SpanRange};
+use toml::Value;
 
+use super::outline::Shape;
+use super::plan::{Plan, PlannedFault};
 use super::stage::{AWAY, Stage};
+use super::{hot_key, quiet_end};
+use crate::faults::kinds;
+use crate::faults::target::Target;
+use crate::random::rng::Rng;
+use crate::scenario::{ModeInfo, Setup};
 
-const ALL: &[Motif] = &[
+/// A scenario whose shape asks for it has one to three of these, drawn by their weights.
+const COUPLED: &[Motif] = &[
     short_reigns::MOTIF,
     split_election::MOTIF,
     blackout::MOTIF,
@@ -39,49 +57,137 @@ const ALL: &[Motif] = &[
     damaged_heir::MOTIF,
 ];
 
-/// Faults after which a server starts anew.
-const RESTARTS: &[&str] = &["crash", "stop", "power_loss"];
+/// Then each of these joins, in this order, with its weight as a percentage. A weight may depend on what the plan has by then.
+const THROUGHOUT: &[Motif] = &[
+    dense::MOTIF,
+    random::MOTIF,
+    lost_caches::MOTIF,
+    repeated_cuts::WITH_CLIENTS,
+    repeated_cuts::OF_LEADERS,
+    repeated_cuts::WITH_LATE_COPIES,
+    repeated_cuts::OF_CLIENTS,
+    repeated_restarts::INSTANT,
+    repeated_restarts::DURING_FLUSHES,
+    repeated_restarts::WITH_LATE_MESSAGES,
+    noise::BACKGROUND,
+    noise::LATE_COPIES,
+    noise::SERVER_DELAYS,
+    hot_key::LOSSY_CLIENTS,
+    quiet_end::DEAD_CLIENT,
+    quiet_end::DEAD_MEMBER,
+    last_power_loss::MOTIF,
+];
 
-/// A motif gets at least so many beats.
+/// A coupled motif gets at least so many beats.
 const LEAST_BEATS: u64 = 6;
 
-struct Motif {
-    name: &'static str,
+/// Percentage of the scenarios with coupled motifs in which two play at once. In the others they take turns.
+const AT_ONCE: usize = 20;
+
+pub(super) struct Motif {
+    pub(super) name: &'static str,
     /// How often it is chosen; 0 if the system cannot have it.
-    weight: fn(&Stage) -> usize,
-    play: fn(&mut Stage),
+    pub(super) weight: fn(&Stage) -> usize,
+    pub(super) play: fn(&mut Stage),
 }
 
-/// Adds the faults, steps and loads of some motifs. The first begins at `from`.
-pub(super) fn add(stage: &mut Stage, from: Span) {
-    let (end, first) = (stage.setup.length, stage.plan.faults.len());
-    let room = ((end - from).as_nanos() / (stage.beat * LEAST_BEATS).as_nanos()).clamp(1, 3);
-    let count = u64::from(stage.rng.between(1, room as u32));
-    stage.window = from..from;
-    for left in (1..=count).rev() {
-        // A motif may have taken more than its share.
-        let start = stage.window.end;
-        let rest = end - start.min(end);
-        stage.window = start..start + rest / left;
-        let unused = ALL
-            .iter()
-            .filter(|motif| !stage.plan.motifs.contains(&motif.name));
-        let weights = Vec::from_iter(unused.map(|motif| (motif, (motif.weight)(stage))));
-        let has_room = rest >= stage.beat || stage.plan.motifs.is_empty();
-        let Some(motif) = stage.rng.weighted(&weights).filter(|_| has_room) else {
-            break;
-        };
-        (motif.play)(stage);
-        stage.plan.motifs.push(motif.name);
+/// A scenario without its faults. Every kind of system gets its faults from [`Draft::add_faults`].
+pub(super) struct Draft<'a> {
+    pub(super) mode: &'a ModeInfo,
+    /// The scenario as its mode has read it.
+    pub(super) setup: &'a Setup,
+    pub(super) shape: Shape,
+    pub(super) theme: Option<Theme>,
+    pub(super) seed: u64,
+    /// The number of scenarios that the mode has refused for this seed.
+    pub(super) attempt: u32,
+}
+
+impl Draft<'_> {
+    /// Adds the faults, steps and loads of some motifs.
+    pub(super) fn add_faults(&self, plan: &mut Plan) {
+        let mut choices = self.rng("motifs");
+        let stage = &mut Stage::new(self, plan);
+        if let (Some(from), None) = (self.shape.coupled_from, self.shape.quiet_end) {
+            self.add_coupled(stage, from, &mut choices);
+        }
+        stage.window = Span::ZERO..self.setup.length;
+        for motif in THROUGHOUT {
+            if choices.often((motif.weight)(stage)) {
+                self.play(motif, stage);
+            }
+        }
+        let phases = self.shape.load.phases(stage.beat, self.setup.length);
+        plan.loads.extend(phases);
+        spare_all_but_one(self.mode, plan);
+        // A random fault may find no target. The run then tests less, in a sweep and alone, and has passed all the same.
+        plan.settings
+            .set(&["expect", "all_faults"], Some(false.into()));
     }
-    // A fault ends with the fault phase at the latest, and is left out if it would begin later.
-    for mut fault in stage.plan.faults.split_off(first) {
-        if fault.at.min < end {
+
+    pub(super) fn rng(&self, purpose: &str) -> Rng {
+        Rng::of_attempt(purpose, self.seed, self.attempt)
+    }
+
+    /// Plays a motif with a random source of its own. The plan names it if it has added something.
+    fn play(&self, motif: &Motif, stage: &mut Stage) {
+        let before = stage.plan.strikes();
+        stage.rng = self.rng(motif.name);
+        (motif.play)(stage);
+        if stage.plan.strikes() > before {
+            stage.plan.motifs.push(motif.name);
+        }
+    }
+
+    /// Adds coupled motifs. The first begins at `from`.
+    fn add_coupled(&self, stage: &mut Stage, from: Span, choices: &mut Rng) {
+        let (end, at_once) = (self.setup.length, choices.often(AT_ONCE));
+        let room = ((end - from).as_nanos() / (stage.beat * LEAST_BEATS).as_nanos()).clamp(1, 3);
+        let count = match at_once {
+            true => 2,
+            false => choices.between(1, room as u32),
+        };
+        let mut start = from;
+        for left in (1..=u64::from(count)).rev() {
+            let rest = end - start.min(end);
+            stage.window = start..start + if at_once { rest } else { rest / left };
+            let unused = COUPLED.iter().filter(|motif| !stage.has_played(motif.name));
+            let weights = Vec::from_iter(unused.map(|motif| (motif, (motif.weight)(stage))));
+            let has_room = rest >= stage.beat || stage.plan.motifs.is_empty();
+            let Some(motif) = choices.weighted(&weights).filter(|_| has_room) else {
+                break;
+            };
+            self.play(motif, stage);
+            start = match at_once {
+                // Rounds that began together would meet in one way only.
+                true => from + stage.beats(0, 300),
+                // A motif may have taken more than its share.
+                false => stage.window.end,
+            };
+        }
+        // A fault ends with the fault phase at the latest, and is left out if it would begin later.
+        stage.plan.faults.retain(|fault| fault.at.min < end);
+        for fault in &mut stage.plan.faults {
             let fit = |lasts: Span| lasts.max(Span::millis(1)).min(end - fault.at.min);
             fault.lasts = fault
                 .lasts
                 .map(|lasts| SpanRange::new(fit(lasts.min), fit(lasts.max)));
-            stage.plan.faults.push(fault);
+        }
+    }
+}
+
+/// Aims all faults that can take data from a disk at one server, if the system allows only one to lose any.
+fn spare_all_but_one(mode: &ModeInfo, plan: &mut Plan) {
+    for PlannedFault { effect, .. } in &mut plan.faults {
+        let loses_data = kinds().any(|kind| kind.key == effect.key && kind.loses_data);
+        let victim = match effect.key {
+            "power_loss" => mode.only_without_power,
+            _ => mode.loses_data.filter(|_| loses_data),
+        };
+        match (victim.map(Target::Node), &mut effect.value) {
+            (Some(victim), Value::Table(table)) => drop(table.insert("on".into(), victim.into())),
+            (Some(victim), target) => *target = victim.into(),
+            (None, _) => {}
         }
     }
 }

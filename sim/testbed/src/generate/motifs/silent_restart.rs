@@ -1,13 +1,14 @@
 //! Servers restart while clients are silent, after an operation if the system has one. So the last thing in their logs is that
 //! operation, an election or a former restart. A later write would have saved what these leave unsaved.
 
-use super::{Motif, RESTARTS, Stage, operation};
+use super::{Motif, Stage, operation};
+use crate::faults::Harm;
 use crate::faults::target::Target;
 use crate::generate::plan::PlannedLoad;
 
 pub(super) const MOTIF: Motif = Motif {
     name: "restart in a silence",
-    weight: |stage| match stage.shape.may_silence && stage.has_any(RESTARTS) {
+    weight: |stage| match stage.shape.may_silence && stage.has_any(Harm::Restarts) {
         true if operation::is_possible(stage) => 5,
         is_possible => usize::from(is_possible),
     },
@@ -26,7 +27,7 @@ fn play(stage: &mut Stage) {
             false => stage.target(),
         };
         for _ in 0..stage.rng.between(1, 2) {
-            let (kind, down) = (stage.kind(RESTARTS), stage.beats(2, 30));
+            let (kind, down) = (stage.kind(Harm::Restarts), stage.beats(2, 30));
             stage.hit(kind, &target, at, down);
             at = at + down + stage.beats(50, 100);
         }

@@ -15,7 +15,8 @@ pub(super) const MOTIF: Motif = Motif {
     play,
 };
 
-const RESTARTS: &[&str] = &["power_loss", "crash"];
+/// A graceful stop would save the vote.
+const RESTARTS: &[&str; 2] = &["power_loss", "crash"];
 
 fn play(stage: &mut Stage) {
     let chief = stage.chief().expect("the motif has no weight without it");

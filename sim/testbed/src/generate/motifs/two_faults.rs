@@ -4,19 +4,12 @@
 use netsplit::Span;
 
 use super::{AWAY, Motif, Stage};
+use crate::faults::Harm;
 use crate::generate::clocks;
 use crate::generate::plan::FaultEffect;
 
-const DULLING: &[&str] = &[
-    "step_clock",
-    "step_clock",
-    "pause",
-    "pause",
-    "slow_disk",
-    "stall_disk",
-    "slow_cpu",
-    "clog",
-];
+/// Percentage of the scenarios in which the first fault is a step of the clock.
+const CLOCK_STEPS: usize = 30;
 
 pub(super) const MOTIF: Motif = Motif {
     name: "two faults on one target",
@@ -25,10 +18,11 @@ pub(super) const MOTIF: Motif = Motif {
 };
 
 fn play(stage: &mut Stage) {
-    let (first, second) = (
-        stage.kind(DULLING),
-        stage.kind(&["partition", "partition", "partition", "clog", "power_loss"]),
-    );
+    let first = match stage.has("step_clock") && stage.rng.often(CLOCK_STEPS) {
+        true => "step_clock",
+        false => stage.kind(Harm::Dulls),
+    };
+    let second = stage.kind(&["partition", "partition", "partition", "clog", "power_loss"]);
     let rounds = stage.rounds(5);
     let most_step = clocks::margin(stage.setup).unwrap_or(Span::secs(3600)) / rounds.len() as u64;
     for at in rounds {

@@ -9,10 +9,21 @@
 use netsplit::{NodeId, Span, SpanRange};
 use toml::Value;
 
-use super::plan::{FaultEffect, percent};
-use super::stage::Stage;
+use super::{Motif, Stage};
 use crate::faults::target::Target::{self, All, Any, Clients, Majority, Others, ThatNode};
 use crate::faults::world_event::WorldEvent;
+use crate::generate::fault_kinds;
+use crate::generate::plan::FaultEffect;
+use crate::generate::scale::Scale;
+
+pub(super) const MOTIF: Motif = Motif {
+    name: "dense faults",
+    weight: |stage| {
+        let is_dense = stage.shape.scale == Scale::Dense && stage.shape.quiet_end.is_none();
+        100 * usize::from(is_dense && stage.plan.strikes() == 0)
+    },
+    play,
+};
 
 /// Length of a fault.
 #[derive(Clone, Copy, PartialEq)]
@@ -64,15 +75,13 @@ const PATTERNS: &[Pattern] = &[
     (Outage, [2, 2], |one| FaultEffect::on("failed_fsync", one)),
 ];
 
-/// Percentage of scenarios in which a majority loses its caches.
-const LOST_CACHES: usize = 20;
 /// Percentage of strikes that wait for an event of the servers' own, if they report any.
 const OWN_EVENTS: usize = 40;
 /// Percentage of strikes that hit the server of their event.
 const AT_EVENT: usize = 80;
 
 /// Adds a few faults that repeat, some of them behind an event.
-pub(super) fn add(stage: &mut Stage) {
+fn play(stage: &mut Stage) {
     let mut patterns = PATTERNS.to_vec();
     patterns.retain(|(.., effect)| can_have(stage, &effect(ThatNode)));
     let most = if stage.mode.runs_programs { 2 } else { 3 };
@@ -83,17 +92,15 @@ pub(super) fn add(stage: &mut Stage) {
         let event = event(stage);
         repeated(stage, &patterns, Some(event));
     }
-    if stage.rng.often(LOST_CACHES) {
-        lost_caches(stage);
-    }
-    background(stage);
 }
 
-/// Whether the system survives a fault, and has the nodes and messages that it names. `ThatNode` stands for any target.
+/// Whether the system survives a fault again and again, and has the nodes and messages that it names. `ThatNode` stands for any target.
 fn can_have(stage: &Stage, effect: &FaultEffect) -> bool {
     let servers = stage.setup.servers.len();
     let names = |target: &Target| contains(&effect.value, &target.into());
-    stage.has_repeated(effect.key)
+    let system = fault_kinds::system(stage.mode, stage.setup);
+    let mut kinds = stage.possible.iter();
+    kinds.any(|kind| kind.key == effect.key && (kind.may_repeat)(&system))
         && [ThatNode, Any, Others].into_iter().filter(names).count() <= servers
         && (stage.setup.workload.clients > 1 || ![Clients, C1].iter().any(names))
         && (!stage.mode.messages.is_empty() || effect.value.get("message").is_none())
@@ -104,53 +111,6 @@ fn contains(value: &Value, name: &Value) -> bool {
         Value::Array(list) => list.iter().any(|value| contains(value, name)),
         Value::Table(table) => table.values().any(|value| contains(value, name)),
         _ => value == name,
-    }
-}
-
-/// Faults that last while the others come and go. They widen the windows between a write and its flush, and between a message and its copy.
-fn background(stage: &mut Stage) {
-    let flaky = |key| FaultEffect::of("flaky_link").with(key, percent(20));
-    // A row has the key that a system must survive, the percentage of scenarios, and the fault.
-    for (key, share, effect) in [
-        ("slow_disk", 15, FaultEffect::slowdown("slow_disk", All, 20)),
-        ("slow_disk", 15, FaultEffect::slowdown("slow_disk", Any, 50)),
-        ("late_duplicate", 30, flaky("late_duplicate")),
-        ("reorder", 15, flaky("reorder")),
-    ] {
-        if stage.rng.often(share) && !stage.mode.excludes(key) && can_have(stage, &effect) {
-            stage.add_lasting(effect);
-        }
-    }
-}
-
-/// A crash right behind responses, again and again. The disks of a majority are slow or stalled, and then these servers lose
-/// power. The others are away for a while after that, so whatever was promised without the flush of one of them is lost.
-fn lost_caches(stage: &mut Stage) {
-    let count = stage.setup.servers.len();
-    let majority = stage.rng.some(stage.servers(), count / 2 + 1);
-    let delay = match stage.rng.one(&[None, Some(20), Some(100)]) {
-        None => FaultEffect::on("stall_disk", majority.clone()),
-        Some(factor) => FaultEffect::slowdown("slow_disk", majority.clone(), factor),
-    };
-    let period = stage.rng.span(stage.beat * 2, stage.beat * 4);
-    let (slow_for, cut_for, crash_at) = (period / 4, period / 2, period);
-    let has_faults = stage.has_repeated(delay.key) && stage.has_repeated("power_loss");
-    if !stage.mode.has_disks || !has_faults || crash_at + cut_for >= stage.setup.length {
-        return;
-    }
-    let is_cut_off = count > 2 && stage.has_repeated("partition");
-    let mut add = |at: Span, lasts: Span, effect| {
-        stage.plan.add(at, lasts, effect).every(period);
-    };
-    let blink = Span::millis(5).min(cut_for);
-    add(crash_at - slow_for, slow_for + blink, delay);
-    add(
-        crash_at,
-        blink,
-        FaultEffect::on("power_loss", majority.clone()),
-    );
-    if is_cut_off {
-        add(crash_at, cut_for, FaultEffect::partition(majority, Others));
     }
 }
 
