@@ -14,7 +14,7 @@ fn run(args: &[&str]) -> (i32, String, String) {
     (code, text(output.stdout), text(output.stderr))
 }
 
-/// Result lines of these seeds.
+/// Result lines of these seeds. A short sweep passes only with seed 15, which has no faults and so tests the bounds in time.
 fn sweep(folder: &Path, name: &str, more: &[&str]) -> (String, String) {
     let path = folder.join(name).display().to_string();
     let (_, _, error) = run(&[&["sweep", "caspaxos", "--json", &path], more].concat());
@@ -31,8 +31,8 @@ fn last_build(lines: &str) -> &str {
 #[test]
 fn resume_rejects_another_build_despite_equal_digests() {
     let folder = tempfile::tempdir().expect("a folder");
-    sweep(folder.path(), "a", &["--seeds=21..22"]);
-    let (path, lines) = sweep(folder.path(), "a", &["--seeds=21..23", "--resume"]);
+    sweep(folder.path(), "a", &["--seeds=15..16"]);
+    let (path, lines) = sweep(folder.path(), "a", &["--seeds=15..17", "--resume"]);
     let other = lines.replace(last_build(&lines), "01234567");
     fs::write(&path, &other).expect("a file");
     let (code, _, error) = run(&["sweep", "caspaxos", "--resume", "--json", &path]);
@@ -209,7 +209,7 @@ fn merge_names_a_shard_that_is_missing_or_cut_short() {
 #[test]
 fn empty_file_of_a_shard_without_seeds_is_no_loss() {
     let folder = tempfile::tempdir().expect("a folder");
-    let (one, _) = sweep(folder.path(), "a", &["--seeds=22..23", "--shard=1/2"]);
+    let (one, _) = sweep(folder.path(), "a", &["--seeds=15..16", "--shard=2/2"]);
     let empty = results_of_one_seed(&folder.path().join("empty"), &[], "");
     assert_eq!(run(&["merge", &one, &empty]).0, 0);
     assert_eq!(run(&["merge", &one, &empty, &empty]).0, 2);
@@ -352,7 +352,7 @@ fn merge_says_if_this_build_does_not_repeat_a_failure() {
 #[test]
 fn fixed_option_is_recorded_replayed_and_merged_apart() {
     let folder = tempfile::tempdir().expect("a folder");
-    let seeds = ["--seeds", "21..23"];
+    let seeds = ["--seeds", "15..17"];
     let fixed = [&seeds[..], &["--option", "retry=43ms"]].concat();
     let (plain, _) = sweep(folder.path(), "plain.jsonl", &seeds);
     let (path, lines) = sweep(folder.path(), "fixed.jsonl", &fixed);

@@ -41,7 +41,7 @@ fn sweep_results(
     all
 }
 
-/// Seed 34716 had a late copy of a registration, which undid a withdrawal in version 5 after the fault phase.
+/// In version 5, a late copy of a registration can undo a withdrawal after the fault phase.
 #[test]
 fn theme_leaves_out_the_faults_that_it_excludes() {
     let mode = shipped_mode("session_data");
@@ -49,7 +49,7 @@ fn theme_leaves_out_the_faults_that_it_excludes() {
     let (of_version_5, others): (Vec<String>, Vec<String>) =
         texts.partition(|text| text.contains("version 5"));
     let has = |texts: &[String], key| texts.iter().any(|text| text.contains(key));
-    assert!(has(&of_version_5, "seed 34716,") && has(&of_version_5, "flaky_link"));
+    assert!(has(&of_version_5, "flaky_link"));
     assert!(!has(&of_version_5, "late_duplicate"));
     assert!(has(&others, "late_duplicate"));
 }

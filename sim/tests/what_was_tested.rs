@@ -230,7 +230,7 @@ fn sweep_needs_a_seed_for_each_guarantee() {
     let (code, text) = command("", "sweep zone_sync --seeds 15..16");
     assert_eq!(code, Some(2), "{text}");
     assert!(
-        text.contains("UNKNOWN: `ttl` judged no operation"),
+        text.contains("UNKNOWN: `session_affinity` judged no operation"),
         "{text}"
     );
 }

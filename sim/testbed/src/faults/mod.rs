@@ -55,8 +55,8 @@ pub use self::link::PACKET_FAULTS;
 use self::link_rule::{LinkFault, LinkRule};
 pub use self::operator::Operation;
 pub(crate) use self::operator::Order;
-pub(crate) use self::reader::{FaultLimits, FindsRemedy, ModeFacts, Reader, Remedy};
-pub(crate) use self::sampler::{Sampler, System, percent};
+pub(crate) use self::reader::{FaultLimits, FindsRemedy, ModeFacts, Reader, Remedy, percent};
+pub(crate) use self::sampler::{Sampler, System};
 use self::target::{Candidates, Group, PartitionShape};
 pub use self::{
     clock::ClockFault, crash::CrashKind, crash_at::CrashPoint, disk::DiskFault, dns::DnsFault,

@@ -208,3 +208,8 @@ impl Reader<'_> {
         Ok(*factor.get_ref())
     }
 }
+
+/// A probability in percent, as [`Reader::chance`] reads it.
+pub(crate) fn percent(share: u32) -> toml::Value {
+    toml::Value::Float(f64::from(share) / 100.0)
+}

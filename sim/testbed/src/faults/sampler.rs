@@ -20,11 +20,6 @@ macro_rules! table {
 }
 pub(super) use table;
 
-/// A probability in percent, as a scenario has it.
-pub(crate) fn percent(share: u32) -> Value {
-    Value::Float(f64::from(share) / 100.0)
-}
-
 /// The links from a target to the other servers, or those in the other direction.
 pub(super) fn either_way(rng: &mut Rng, target: Value) -> Table {
     match rng.often(50) {
