@@ -5,7 +5,9 @@
 //! `theme`: some choices are fixed, and faults start right after the protocol events that matter. Most are short (`scale`), and many of
 //! these have dense faults, or coupled `motifs` with a `load_shape`. One in seven has inputs at their `edges`.
 //!
-//! One scenario in sixteen has no faults. There the slightest delay shows, for which a fault is an excuse elsewhere.
+//! One scenario in sixteen has no faults. There the slightest delay shows, for which a fault is an excuse elsewhere. Every
+//! fourth of these is *plain*: it has the default options, a sound network and all operations of clients. Extremes turn checkers of bounds
+//! in time off, so without it a short sweep could miss a guarantee by chance.
 //! One in nine has limited `bandwidth`, if the mode declares limits. Up to one in 31 of the others has a `quiet_end`,
 //! and one in five if `--option` lengthens the bounds in time. In a membership protocol one in three has it.
 //! One in thirteen has `clocks` with the largest drift that the mode survives. Up to one in 17 has a `hot_key`.
@@ -71,6 +73,9 @@ const ATTEMPTS: u32 = 50;
 const FAULT_FREE: u64 = 16;
 /// The first of them.
 pub const FAULT_FREE_SEED: u64 = FAULT_FREE - 1;
+
+/// Every so many seeds one has a plain scenario. The first is [`FAULT_FREE_SEED`].
+const PLAIN: u64 = 4 * FAULT_FREE;
 
 /// The generator of the scenario of one seed, for any kind of system.
 pub struct ScenarioGenerator {
@@ -243,6 +248,9 @@ fn candidate(generator: &ScenarioGenerator, attempt: u32) -> Result<Plan, Scenar
         scale: Scale::of(mode, seed, is_fault_free(seed)),
         ..Shape::default()
     };
+    if seed % PLAIN == FAULT_FREE_SEED {
+        shape = Shape::plain();
+    }
     shape.choose_motifs(generator);
     let mut outline = outline_of(shape);
     // The fault model and the targets depend on the configuration.

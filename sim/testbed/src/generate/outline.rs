@@ -52,6 +52,15 @@ pub(super) struct Shape {
 }
 
 impl Shape {
+    pub(super) fn plain() -> Shape {
+        Shape {
+            scale: Scale::Plain,
+            omits_admin: true,
+            omits_packet_faults: true,
+            ..Shape::default()
+        }
+    }
+
     /// Gives some dense scenarios coupled motifs and a shape of the load. Code that netsplit knows nothing of has more of them.
     pub(super) fn choose_motifs(&mut self, generator: &ScenarioGenerator) {
         let (mode, mut rng) = (&generator.mode, Rng::of("shape", generator.seed));
@@ -123,6 +132,7 @@ impl Outline {
         let limited =
             Limited::choose(mode, seed).filter(|it| !overrides.contradict(it.limit.options));
         let themed = Themed::choose(mode, seed, attempt, limited.as_ref());
+        let themed = themed.filter(|_| shape.scale != Scale::Plain);
         let mut themed = themed.filter(|it| !overrides.contradict(it.theme.required_options));
         let mut narrowed = themed.as_ref().and_then(|themed| themed.narrow(mode));
         let usual = narrowed.as_ref().unwrap_or(mode);
@@ -330,7 +340,7 @@ fn draw_mix<'a>(mode: &'a ModeInfo, rng: &mut Rng, shape: Shape) -> Vec<(&'a str
             ),
         );
         for operation in &mode.operations {
-            if !rng.often(70) {
+            if shape.scale != Scale::Plain && !rng.often(70) {
                 continue;
             }
             has_needed |= operation.does == needed;

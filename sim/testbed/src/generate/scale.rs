@@ -25,6 +25,8 @@ pub(super) enum Scale {
     /// All that [`GeneratorConfig`](netsplit::GeneratorConfig) allows.
     #[default]
     Full,
+    /// The whole duration with the default options, at the rate of a short run.
+    Plain,
     /// A part of its duration and rate, for the checkers of bounds in time. Many options turn these off, so defaults stay frequent.
     Calm,
     /// The same with fewer defaults.
@@ -55,7 +57,7 @@ impl Scale {
     /// Duration of the fault phase, in whole tenths of a second unless it is too short for that.
     pub(super) fn duration(self, full: Span) -> Span {
         let tenths = full.as_nanos() / SHORTER / Span::millis(100).as_nanos();
-        match self == Scale::Full || tenths == 0 {
+        match matches!(self, Scale::Full | Scale::Plain) || tenths == 0 {
             true => full,
             false => Span::millis(100 * tenths),
         }
@@ -65,6 +67,7 @@ impl Scale {
     /// again in place of a default.
     pub(super) fn option(self, rng: &mut Rng, row: &[&'static str]) -> &'static str {
         match rng.one(row) {
+            _ if self == Scale::Plain && row.contains(&"") => "",
             "" if matches!(self, Scale::Short | Scale::Dense) => rng.one(row),
             line => line,
         }
