@@ -227,12 +227,21 @@ fn every_output_lists_the_operations_that_a_guarantee_judged() {
 
 #[test]
 fn sweep_needs_a_seed_for_each_guarantee() {
-    let (code, text) = command("", "sweep zone_sync --seeds 15..16");
+    let (code, text) = command("", "sweep session_data --seeds 0..1");
     assert_eq!(code, Some(2), "{text}");
     assert!(
-        text.contains("UNKNOWN: `session_affinity` judged no operation"),
+        text.contains("UNKNOWN: `available` judged no operation"),
         "{text}"
     );
+}
+
+#[test]
+fn first_sixteen_seeds_test_every_guarantee_of_a_mode() {
+    let modes = "caspaxos raft ravel session_data sibling_quorum sticky_session zone_sync";
+    for mode in modes.split(' ') {
+        let (code, text) = command("", &format!("sweep {mode} --seeds 0..16"));
+        assert_eq!(code, Some(0), "{mode}: {text}");
+    }
 }
 
 #[test]

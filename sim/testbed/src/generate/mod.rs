@@ -6,8 +6,8 @@
 //! these have dense faults, or coupled `motifs` with a `load_shape`. One in seven has inputs at their `edges`.
 //!
 //! One scenario in sixteen has no faults. There the slightest delay shows, for which a fault is an excuse elsewhere. Every
-//! fourth of these is *plain*: it has the default options, a sound network and all operations of clients. Extremes turn checkers of bounds
-//! in time off, so without it a short sweep could miss a guarantee by chance.
+//! fourth of these is *plain*: it has the default options, a sound network, all operations of clients and a `quiet_end`. Extremes turn
+//! checkers of bounds in time off, so without it a short sweep could miss a guarantee by chance.
 //! One in nine has limited `bandwidth`, if the mode declares limits. Up to one in 31 of the others has a `quiet_end`,
 //! and one in five if `--option` lengthens the bounds in time. In a membership protocol one in three has it.
 //! One in thirteen has `clocks` with the largest drift that the mode survives. Up to one in 17 has a `hot_key`.
@@ -232,6 +232,10 @@ fn is_fault_free(seed: u64) -> bool {
     seed % FAULT_FREE == FAULT_FREE_SEED
 }
 
+fn is_plain(seed: u64) -> bool {
+    seed % PLAIN == FAULT_FREE_SEED
+}
+
 fn check_constants(mode: &ModeInfo) -> Result<(), ScenarioError> {
     mode.check_declaration()?;
     mode.check_generator()?;
@@ -248,7 +252,7 @@ fn candidate(generator: &ScenarioGenerator, attempt: u32) -> Result<Plan, Scenar
         scale: Scale::of(mode, seed, is_fault_free(seed)),
         ..Shape::default()
     };
-    if seed % PLAIN == FAULT_FREE_SEED {
+    if is_plain(seed) {
         shape = Shape::plain();
     }
     shape.choose_motifs(generator);

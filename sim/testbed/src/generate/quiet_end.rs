@@ -8,10 +8,10 @@
 use netsplit::{NodeId, Span, SpanRange};
 
 use super::bandwidth::Limited;
-use super::clocks;
 use super::motifs::Motif;
 use super::plan::FaultEffect;
 use super::stage::Stage;
+use super::{clocks, is_plain};
 use crate::faults::target::Target;
 use crate::scenario::{ModeInfo, Setup, USUAL_SERVERS};
 
@@ -48,8 +48,8 @@ pub(super) fn choose(
         PERIOD
     };
     let is_for_members = setup.membership.is_some() && seed.is_multiple_of(PERIOD_OF_MEMBERSHIP);
-    let is_chosen =
-        (is_for_members || seed % period == period - 1) && Limited::choose(mode, seed).is_none();
+    let is_chosen = (is_for_members || is_plain(seed) || seed % period == period - 1)
+        && Limited::choose(mode, seed).is_none();
     // Faults can outlast the usual duration by a quarter, and the checkers need operations.
     (is_chosen && needed > Span::ZERO).then(|| needed + setup.length / 2)
 }
