@@ -1,8 +1,11 @@
 //! The table `[options.identity]`.
 
 use std::collections::BTreeMap;
+use std::fmt;
 
 use serde::{Deserialize, Serialize};
+
+use crate::text::joined;
 
 /// What must be the same for a seed to take the same course.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
@@ -27,5 +30,12 @@ impl Identity {
             ("runtime", &self.runtime),
             ("processor", &self.processor),
         ]
+    }
+}
+
+impl fmt::Display for Identity {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let parts = self.parts().map(|(key, value)| format!("{key} {value}"));
+        f.write_str(&joined(parts, ", "))
     }
 }

@@ -1,4 +1,4 @@
-//! What the runs of both modes have in common, since both run programs under the supervisor.
+//! What the supervisor means for a run of either mode: the scenario that it needs, and the verdicts that its limits make UNKNOWN.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -23,14 +23,6 @@ use crate::text::{joined, printable};
 /// asks again and again would stop the clock.
 const LEAST_LATENCY: SpanRange = SpanRange::new(Span::micros(100), Span::micros(500));
 
-/// The gauge of how often a node has stopped for its supervisor.
-pub(crate) const STOPS: &str = "system_calls";
-/// Costs of an event and of such a stop, in events of a protocol that is a state machine.
-const EVENT_COST: u64 = 40;
-const STOP_COST: u64 = 25;
-/// Cost of the start and the end of a node, which is all that a short run costs.
-const START_COST: u64 = 10_000;
-
 const NOT_REPEATABLE: &str = "a thread ran for long without a system call and was interrupted in real time, so this seed may not repeat";
 
 /// Violations by a program that has ended, and by one that has not done its work. Both modes use these names.
@@ -48,13 +40,6 @@ pub(crate) fn prepare(setup: &mut Setup, programs: String) {
             *latency = Latency::Uniform(LEAST_LATENCY);
         }
     }
-}
-
-/// [`Run::cost`] of a run with these gauges.
-pub(crate) fn cost(run: &Run, servers: usize) -> u64 {
-    let gauges = run.gauges.iter().flat_map(|it| &it.1);
-    let stops: u64 = gauges.filter(|it| it.0 == STOPS).map(|it| it.1).sum();
-    EVENT_COST * run.events + STOP_COST * stops + START_COST * servers as u64
 }
 
 /// What the supervisor has reported of the guests of one run.
@@ -204,8 +189,14 @@ impl Reports {
         }
     }
 
-    /// Makes a result UNKNOWN if the fault may be the supervisor's. `trouble` is what has ended the run on this machine.
-    pub(crate) fn qualify(&self, run: &mut Run, trouble: Option<&str>, is_repeatable: bool) {
+    /// Makes a result UNKNOWN if the fault may be the supervisor's. `trouble` is what has ended the run on this machine, and
+    /// `interrupted` the first node with a thread that was interrupted in real time.
+    pub(crate) fn qualify(
+        &self,
+        run: &mut Run,
+        trouble: Option<&str>,
+        interrupted: Option<NodeId>,
+    ) {
         run.executed = Executed::of(&self.code_files);
         if let Some(trouble) = trouble {
             run.make_unknown(trouble.to_owned());
@@ -224,10 +215,12 @@ impl Reports {
                 "\n  the program made system calls that are not simulated, and failed: {calls}"
             );
         }
-        if !is_repeatable {
+        if let Some(node) = interrupted {
             causes += &format!("\n  {NOT_REPEATABLE}");
-            run.unknown
-                .extend(trouble.is_none().then(|| NOT_REPEATABLE.to_owned()));
+            if trouble.is_none() {
+                let first = format!("the first such thread was on {node}");
+                run.unknown.extend([NOT_REPEATABLE.to_owned(), first]);
+            }
         }
         (run.violations.iter_mut()).for_each(|violation| violation.evidence.text += &causes);
     }

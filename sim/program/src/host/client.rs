@@ -107,7 +107,7 @@ impl Client {
     /// Goes on with what waits for the servers: the setup, and then its operation.
     fn poll(&mut self, run: &mut Run, now: Now, out: &mut Outbox<System>) {
         // A program that cannot start would be started for each further operation.
-        if run.failure.is_some() || self.is_backing_off {
+        if run.guests.failure.is_some() || self.is_backing_off {
             return;
         }
         let system = self.system.clone();
@@ -247,13 +247,13 @@ impl Client {
         let outcome = match (answer, call) {
             (Answer::Mistake(Some(key)), _) => {
                 let operation = name.unwrap_or_default();
-                run.give_up(format!(
+                run.guests.give_up(format!(
                     "the option `client.{operation}.{key}` fails: {text}"
                 ));
                 Ok(Outcome::Unknown)
             }
             (Answer::Mistake(None) | Answer::Unsupported, _) => {
-                run.give_up(text.clone());
+                run.guests.give_up(text.clone());
                 Ok(Outcome::Unknown)
             }
             (Answer::Invalid, _) => Err(text.clone()),
@@ -272,11 +272,11 @@ impl Client {
                 "{me} does not understand the response{}: {why}",
                 asked()
             );
-            run.fail(VALID_RESPONSE, evidence);
+            run.guests.fail(VALID_RESPONSE, evidence);
             Outcome::Unknown
         });
         if let Some((op, call)) = &open {
-            let is_example = !effects.is_unanswered && run.failure.is_none();
+            let is_example = !effects.is_unanswered && run.guests.failure.is_none();
             if let Some(examples) = run.evidence.examples.as_mut().filter(|_| is_example) {
                 examples.add(call, &outcome, format!("to `{}` {text}", self.sent));
             }
@@ -300,7 +300,12 @@ impl Client {
 
     fn succeed(&mut self, run: &mut Run, call: &Call, response: &mut Response, size: Option<u32>) {
         run.complaints.remove(&self.me);
-        let life = run.starts.get(&self.asked).copied().unwrap_or_default();
+        let life = run
+            .guests
+            .starts
+            .get(&self.asked)
+            .copied()
+            .unwrap_or_default();
         run.evidence.end(call, (self.asked, life), response);
         if let Response::Found { value, bytes } = response {
             *bytes = size.unwrap_or_else(|| run.evidence.size(value));
@@ -493,7 +498,7 @@ impl Drop for Client {
             guests
                 .into_iter()
                 .flatten()
-                .for_each(|it| drop(it.retire(&mut run)));
+                .for_each(|it| drop(it.retire(&mut run.guests)));
         }
     }
 }

@@ -113,12 +113,12 @@ impl Links {
                     }
                 }
                 Departure::Segment(id, segment) => {
-                    segment.hash(&mut run.digest);
+                    segment.hash(&mut run.guests.digest);
                     let stream = self.queue((owner, id), segment);
                     touched.extend(stream.filter(|it| !touched.contains(it)));
                 }
                 Departure::Datagram(from, to, bytes) => {
-                    bytes.hash(&mut run.digest);
+                    bytes.hash(&mut run.guests.digest);
                     let (node, to) = (run.node_at(*to.ip()), to.port());
                     let payload = run.payload(bytes);
                     if let Some(node) = node {

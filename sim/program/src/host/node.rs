@@ -22,7 +22,7 @@ pub(crate) struct Node(Rc<RefCell<Recorded>>);
 pub(super) struct Life {
     pub(super) program: Program,
     pub(super) hostname: String,
-    pub(super) address: Ipv4Addr,
+    pub(super) address: Option<Ipv4Addr>,
     pub(super) seed: u64,
     pub(super) number: u32,
     pub(super) clock: Clock,
@@ -31,24 +31,36 @@ pub(super) struct Life {
 
 /// What a step depends on.
 #[derive(Hash)]
-pub(super) struct Turn {
+pub(crate) struct Turn {
     pub(super) clock: Clock,
     pub(super) pace: Pace,
     /// The time of a call, and of 1024 bytes.
     pub(super) costs_ns: (u64, u64),
-    /// The connections with bytes that have not reached their peer.
-    pub(super) undelivered: Vec<(ConnectionId, usize)>,
+    /// The connections with bytes that have not reached their peer; none if the guest is on no network.
+    pub(super) undelivered: Option<Vec<(ConnectionId, usize)>>,
+}
+
+impl Turn {
+    /// A step that takes no time, of a guest that is on no network.
+    pub(crate) fn at(clock: Clock) -> Turn {
+        Turn {
+            clock,
+            pace: Pace::Full,
+            costs_ns: (0, 0),
+            undelivered: None,
+        }
+    }
 }
 
 /// What a guest has done in a step.
 #[derive(Clone, Default, PartialEq)]
-pub(super) struct Stepped {
+pub(crate) struct Stepped {
     pub(super) deadline_ns: Option<u64>,
     /// Until when its processor worked, before the step and after it.
     pub(super) busy_until_ns: [u64; 2],
-    pub(super) stdout: Vec<u8>,
-    pub(super) stderr: Vec<u8>,
-    pub(super) reports: [Vec<u8>; 2],
+    pub(crate) stdout: Vec<u8>,
+    pub(crate) stderr: Vec<u8>,
+    pub(crate) reports: [Vec<u8>; 2],
     pub(super) departures: Vec<Departure>,
     pub(super) accesses: Vec<DiskAccess>,
     pub(super) ended_commands: Vec<(CommandId, Ending)>,
@@ -57,7 +69,7 @@ pub(super) struct Stepped {
     /// The programs that a process has tried to execute, and that do not exist. One may come some steps before the exit that it
     /// causes, and the guest may get by without it.
     pub(super) missing_programs: Vec<MissingProgram>,
-    pub(super) ending: Option<Ending>,
+    pub(crate) ending: Option<Ending>,
     pub(super) is_interrupted: bool,
 }
 
@@ -78,14 +90,15 @@ fn spoiling<T>(real: &mut Real, result: Result<T, impl ToString>) -> Result<T, S
 
 fn step(real: &mut Real, turn: &Turn) -> Option<Stepped> {
     let guest = real.guest.as_mut()?;
-    let undelivered = |id| {
-        turn.undelivered
-            .iter()
-            .find(|it| it.0 == id)
-            .map_or(0, |it| it.1)
-    };
     guest.set_pace(turn.pace);
-    guest.acknowledge(undelivered);
+    if let Some(undelivered) = &turn.undelivered {
+        guest.acknowledge(|id| {
+            undelivered
+                .iter()
+                .find(|it| it.0 == id)
+                .map_or(0, |it| it.1)
+        });
+    }
     guest.set_costs(turn.costs_ns.0, turn.costs_ns.1);
     let was_busy = guest.busy_until_ns();
     let stepped = Stepped {
@@ -116,7 +129,7 @@ fn step(real: &mut Real, turn: &Turn) -> Option<Stepped> {
 
 impl Node {
     /// One with an empty directory, on a disk or not.
-    pub(super) fn new(recordings: Option<Rc<Recordings>>, has_disk: bool) -> Node {
+    pub(crate) fn new(recordings: Option<Rc<Recordings>>, has_disk: bool) -> Node {
         let node = Node(Rc::new(RefCell::new(Recorded::new(recordings))));
         if has_disk {
             node.call((), |real, ()| real.directory = Directory::with_disk());
@@ -153,11 +166,13 @@ impl Node {
 
     pub(super) fn start(&self, life: Life) -> Result<(), String> {
         self.call(life, |real, life| {
-            let start = Start::new(life.seed, &life.hostname, life.clock)
+            let mut start = Start::new(life.seed, &life.hostname, life.clock)
                 .life(life.number)
                 .directory(&real.directory)
-                .network(Network::new(life.address))
                 .plain(life.is_plain);
+            if let Some(address) = life.address {
+                start = start.network(Network::new(address));
+            }
             let guest = spoiling(real, Guest::start(&life.program, &start))?;
             real.guest = Some(guest);
             Ok(())
@@ -190,8 +205,9 @@ impl Node {
         self.call(turn, step).unwrap_or_default()
     }
 
-    pub(super) fn feed(&self, text: String) {
+    pub(crate) fn feed(&self, text: impl AsRef<str> + Hash + 'static) {
         self.call(text, |real, text| {
+            let text = text.as_ref();
             real.moved_bytes += text.len() as u64;
             real.guest.as_mut().map(|it| it.feed(text.as_bytes()))
         });

@@ -23,6 +23,7 @@ use self::exit::backoff;
 use self::harness::{POLL_INTERVAL, RunningTest};
 use super::hosted::{Hosted, clock};
 use super::links::{Links, Owner};
+use super::sockets;
 use super::storage::{Storage, Written};
 use crate::output::{Lines, each_line, trace_note};
 use crate::system::description::Description;
@@ -80,7 +81,7 @@ pub(crate) struct Server {
 
 impl Server {
     pub(crate) fn failure(&self) -> Option<InvariantViolation> {
-        self.shared.borrow().failure.clone()
+        self.shared.borrow().guests.failure.clone()
     }
 
     /// What keeps the test commands from their end, if anything does.
@@ -102,7 +103,7 @@ impl Server {
         let mut storage = run
             .storages
             .remove(&self.me)
-            .unwrap_or_else(|| Storage::new(run.recordings.clone()));
+            .unwrap_or_else(|| Storage::new(run.guests.recordings.clone()));
         storage.catch_up(*out.host(), &mut self.draws)?;
         if self.system.options.file_system == FileSystem::Ext4 {
             storage
@@ -127,11 +128,11 @@ impl Server {
             self.installation.commands.get(index),
             run.storages.get_mut(&self.me),
         ) else {
-            return run.give_up(format!("{} has no program", self.me));
+            return run.guests.give_up(format!("{} has no program", self.me));
         };
         let node = storage.node.clone();
         if let Err(error) = storage.put_files(&self.installation) {
-            return run.give_up(format!(
+            return run.guests.give_up(format!(
                 "the files of {} cannot be written: {error}",
                 self.me
             ));
@@ -145,10 +146,12 @@ impl Server {
             if !std::mem::replace(&mut storage.is_installed, true)
                 && let Err(error) = node.change_files((), |it, ()| it.persist_all())
             {
-                return run.give_up(format!("the files of {} cannot be read: {error}", self.me));
+                return run
+                    .guests
+                    .give_up(format!("the files of {} cannot be read: {error}", self.me));
             }
         }
-        self.hosted = Hosted::start(run, (self.me, Owner::Main), command, Some(node), now);
+        self.hosted = sockets::start(run, (self.me, Owner::Main), command, node, now);
     }
 
     /// Hands an input to the guest. Returns whether it has something to do.
@@ -216,21 +219,20 @@ impl Server {
     }
 
     fn run_guest(&mut self, run: &mut Run, now: Now, out: &mut Outbox<System>) {
-        let (Some(hosted), Some(storage)) = (&mut self.hosted, run.storages.get_mut(&self.me))
-        else {
+        let (Some(hosted), Some(storage)) = (&self.hosted, run.storages.get_mut(&self.me)) else {
             return;
         };
         // The installation is no part of the test.
         if storage.is_installed {
             storage.follow(*out.host());
         }
-        let mut output = hosted.step(run, &self.links, now, out);
+        let mut output = sockets::step(run, (hosted, Owner::Main), &self.links, now, out);
         let accesses = std::mem::take(&mut output.accesses);
         let refused = run
             .storages
             .get_mut(&self.me)
             .and_then(|it| it.report(accesses, out));
-        hosted.send(run, &mut self.links, &mut output, out);
+        self.links.depart(run, Owner::Main, output.departures, out);
         self.has_disk_error |= refused.is_some();
         for (stream, bytes) in [output.stdout, output.stderr].into_iter().enumerate() {
             self.read_log(run, stream, bytes, output.ending.is_some(), out);
@@ -365,7 +367,9 @@ impl Process for Server {
             Ok(_) if run.completed.contains(&me) => server.phase = Phase::Left,
             Ok(first) if run.is_waiting(me) => server.phase = Phase::Waiting(first),
             Ok(first) => server.phase = Phase::Starting(first),
-            Err(error) => run.give_up(format!("the files of {me} cannot be written: {error}")),
+            Err(error) => run
+                .guests
+                .give_up(format!("the files of {me} cannot be written: {error}")),
         }
         // A process that stops in this step would stay down, and a fault at time 0 keeps the program from starting at all.
         let due = run
@@ -425,7 +429,7 @@ impl Drop for Server {
                 self.me,
                 self.is_starting().then(|| hosted.node.listening_ports()),
             );
-            let log = hosted.retire(&mut run);
+            let log = hosted.retire(&mut run.guests);
             if let Some(ports) = ports {
                 let why = self
                     .symptoms

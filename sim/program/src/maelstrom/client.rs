@@ -217,7 +217,7 @@ impl Client {
                     [op],
                     "{from} sent a wrong reply to `{kind}` (expected: {expected})\n  {op} {request}\n  {reply}"
                 );
-                session.fail(VALID_REPLY, what);
+                session.guests.fail(VALID_REPLY, what);
                 self.on_outcome(session, Outcome::Unknown, out);
             }
         }

@@ -1,8 +1,10 @@
-//! What every node must do, whatever its workload. The processes notice a failure, and leave it in the session.
+//! What every node must do, whatever its workload.
 
-use netsplit::{Cluster, InvariantViolation, Invariants, NodeId};
+use netsplit::InvariantViolation;
 
 use super::mode::Maelstrom;
+use super::server::Server;
+use crate::host::guests::Supervised;
 
 netsplit::invariants! {
     valid_message as VALID_MESSAGE: "each line on stdout is a message between known nodes, clients or services",
@@ -15,31 +17,11 @@ netsplit::invariants! {
     bounded_messages as BOUNDED_MESSAGES: "the nodes make no storm of messages",
 }
 
-#[derive(Default)]
-pub(crate) struct Failures {
-    /// All nodes start in one event, so steps can follow the first failure.
-    is_reported: bool,
-}
+impl Supervised for Maelstrom {
+    const INVARIANTS: &'static [&'static str] = NAMES;
+    const INVARIANT_DOCS: &'static [&'static str] = DOCS;
 
-impl Invariants<Maelstrom> for Failures {
-    const NAMES: &'static [&'static str] = NAMES;
-    const DOCS: &'static [&'static str] = DOCS;
-
-    fn after_step(
-        &mut self,
-        cluster: &impl Cluster<Maelstrom>,
-        server: NodeId,
-        found: &mut Vec<InvariantViolation>,
-    ) {
-        let failure = cluster.server(server).and_then(|it| it.failure());
-        found.extend(failure.filter(|_| !std::mem::replace(&mut self.is_reported, true)));
-    }
-
-    fn after_calm(
-        &mut self,
-        cluster: &impl Cluster<Maelstrom>,
-        found: &mut Vec<InvariantViolation>,
-    ) {
-        found.extend(cluster.up().find_map(|(_, it)| it.failure()));
+    fn failure(server: &Server) -> Option<InvariantViolation> {
+        server.failure()
     }
 }

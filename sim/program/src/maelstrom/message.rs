@@ -131,8 +131,8 @@ impl Message {
         }
     }
 
-    pub(crate) fn line(&self) -> &[u8] {
-        self.line.as_bytes()
+    pub(crate) fn line(&self) -> Arc<str> {
+        self.line.clone()
     }
 
     pub(crate) fn body_text(&self) -> &str {
@@ -222,7 +222,7 @@ mod tests {
         let message =
             read(r#" {"body": {"n": 1e400, "type": "x"}, "id": null, "dest": "n0", "src": "c2"}"#);
         assert_eq!(
-            str::from_utf8(message.unwrap().line()).unwrap(),
+            &*message.unwrap().line(),
             "{\"id\":7,\"src\":\"c2\",\"dest\":\"n0\",\"body\":{\"n\": 1e400, \"type\": \"x\"}}\n"
         );
     }

@@ -13,10 +13,10 @@ use super::checks;
 use super::client::Client;
 use super::consumer;
 use super::exchange::{Request, Response};
-use super::invariants::Failures;
 use super::message::Message;
 use super::options::Options;
 use super::server::Server;
+use crate::host::guests::Failures;
 use crate::text::printable;
 
 /// The name of the only operation that the world knows.

@@ -1,11 +1,10 @@
 //! A scenario whose program has been found, and the sessions of its runs.
 
 use std::cell::RefCell;
-use std::hash::Hasher;
 use std::ops::Range;
 use std::rc::Rc;
 
-use netsplit::{Span, SpanRange};
+use netsplit::{NodeId, Span, SpanRange};
 use netsplit_checkers::Findings;
 use netsplit_format::source::shell_word;
 use netsplit_supervisor::Program;
@@ -18,12 +17,12 @@ use netsplit_testbed::world::RunResult;
 
 use super::checks::{self, OPERATIONS_SUCCEED};
 use super::exchange::view;
-use super::mode::{Maelstrom, OPERATION, node_id};
+use super::mode::{Maelstrom, OPERATION};
 use super::options::Chosen;
 use super::record::Record;
 use super::session::{Recording, Session, Setting};
 use crate::file::{self, Command};
-use crate::supervised::{self, STOPS};
+use crate::supervised;
 use crate::text::{joined, printable};
 
 /// Faults of disks, which the files of a program do not have.
@@ -101,7 +100,7 @@ impl ProgramScenario {
         scenario.with_sessions(move |scenario, seed, options| {
             let mut session = new_session(scenario, &program, seed);
             session.recording = (options.measures == Measures::History).then(Recording::default);
-            session.is_plain = options.is_plain;
+            session.guests.is_plain = options.is_plain;
             session
         })
     }
@@ -116,26 +115,22 @@ impl ProgramScenario {
         let options = RunOptions::default().measuring(Measures::Service);
         let mut run = self.scenario.run_in(&session, seed, options);
         let program = self.scenario.program.clone().unwrap_or_default();
+        let servers = self.scenario.servers.clone();
         let claims = run.tested.claims(&self.scenario, Scope::Sweep);
         run.confirm(|| self.runnable().run_plainly(seed));
         let mut session = session.borrow_mut();
         let mut recording = session.recording.take().unwrap_or_default();
-        let log = |node| {
-            (
-                node_id(node),
-                recording.logs.remove(&node).unwrap_or_default(),
-            )
-        };
+        let log = |id: &NodeId| (*id, recording.logs.remove(id).unwrap_or_default());
         Record {
             run,
             claims,
-            logs: (0..session.setting.nodes as u32).map(log).collect(),
+            logs: servers.iter().map(log).collect(),
             history: recording.history,
             findings: recording.findings.unwrap_or_default(),
             operations: recording.outcomes,
             network: session.network,
             program,
-            is_repeatable: session.is_repeatable,
+            is_repeatable: session.guests.interrupted.is_none(),
         }
     }
 }
@@ -146,24 +141,21 @@ fn describe(command: &Command) -> String {
         .words
         .iter()
         .map(|word| shell_word(&printable(word, 400)));
-    let identity = command
-        .identity
-        .parts()
-        .map(|(key, value)| format!("{key} {value}"));
-    format!("{} ({})", joined(words, " "), joined(identity, ", "))
+    format!("{} ({})", joined(words, " "), command.identity)
 }
 
 fn new_session(scenario: &Scenario<Maelstrom>, program: &Program, seed: u64) -> Session {
     let faults = scenario.network.packet_faults;
     let setting = Setting {
-        seed,
         nodes: scenario.servers.len(),
         clients: scenario.workload.clients as usize,
         latency: scenario.network.latency,
         is_lossy: faults.loss.max(faults.corrupt) > Chance(0),
         program: Some(program.clone()),
     };
-    Session::new(setting, &scenario.config.options)
+    let mut session = Session::new(setting, &scenario.config.options);
+    session.guests.seed = seed;
+    session
 }
 
 impl run::Session<Maelstrom> for Session {
@@ -192,11 +184,7 @@ impl run::Session<Maelstrom> for Session {
     }
 
     fn complete(&mut self, scenario: &Scenario<Maelstrom>, run: &mut Run) {
-        run.digest = netsplit::hash::mix(run.digest ^ self.digest.finish());
-        let gauges =
-            (self.stops.iter()).map(|(node, stops)| (node_id(*node), vec![(STOPS, *stops)]));
-        run.gauges = gauges.collect();
-        run.cost = supervised::cost(run, scenario.servers.len());
+        self.guests.add_figures(run, scenario.servers.len());
         let violations = run.violations.iter_mut();
         for violation in violations.filter(|it| it.broken == OPERATIONS_SUCCEED) {
             for (kind, last) in &self.last_errors {
@@ -206,8 +194,7 @@ impl run::Session<Maelstrom> for Session {
                 violation.evidence.text.extend(line);
             }
         }
-        self.assertions.judge(run, "");
-        let trouble = self.trouble.as_deref();
-        self.reports.qualify(run, trouble, self.is_repeatable);
+        self.guests.assertions.judge(run, "");
+        self.guests.qualify(run);
     }
 }

@@ -1,4 +1,4 @@
-//! A program as a process of the world.
+//! The transport of the mode `program`: a guest reads its messages on stdin, and writes those for others to stdout.
 //!
 //! The process first sends `init` and `topology`, as Maelstrom's clients do before a test, and again in each later life. Messages to
 //! services wait here for their latency, and pass no link: so no fault of the network hits them.
@@ -12,7 +12,7 @@ use netsplit::{
     Config, Damage, Incarnation, Input, InvariantViolation, NodeId, Now, Outbox, Process, Span,
     Time, counterexample,
 };
-use netsplit_supervisor::{Clock, Directory, Ending, Guest, Start};
+use netsplit_supervisor::{Clock, Ending};
 use netsplit_testbed::random::{Key, Purpose, Stream};
 
 use super::exchange;
@@ -22,14 +22,13 @@ use super::mode::{Formatted, Maelstrom, Timer, node_id};
 use super::session::{Session, Shared};
 use super::topology::node_list;
 use crate::date::Date;
-use crate::harness::assertions::{ASSERTION, Reported};
-use crate::output::{Lines, Log, each_line, trace_exchange};
+use crate::host::hosted::{self, Hosted, Launch, unexpected_end};
+use crate::host::node::{Node, Turn};
+use crate::output::{Lines, each_line, trace_exchange};
 use crate::text::printable;
 
 /// Seconds within which a request of the setup is answered. They are counted one by one, so that a pause takes at most one.
 const SETUP_SECONDS: u32 = 10;
-/// Shortest time between two steps without input, which bounds the cost of a program that sleeps for a microsecond at a time.
-const LEAST_SLEEP: Span = Span::micros(200);
 const MOST_LINE_BYTES: usize = 64 << 20;
 /// Most bytes of a log that a record keeps.
 const MOST_LOG_BYTES: usize = 256 << 20;
@@ -46,14 +45,13 @@ struct Setup {
 pub(crate) struct Server {
     config: Arc<Config<Maelstrom>>,
     session: Shared,
-    number: u32,
+    me: NodeId,
     life: u32,
     started: Time,
-    guest: Option<Guest>,
+    hosted: Option<Hosted>,
     /// Whether the guest has input that it has not seen.
     is_fed: bool,
     stdout: Lines,
-    log: Log,
     setup: Option<Setup>,
     /// Requests of clients that wait for the setup.
     held: Vec<Message>,
@@ -63,15 +61,12 @@ pub(crate) struct Server {
 }
 
 fn clock(now: Now) -> Clock {
-    Clock {
-        monotonic_ns: now.mono.as_nanos(),
-        wall_ns: Date::DEFAULT.shift(now).wall.as_nanos(),
-    }
+    hosted::clock(Date::DEFAULT.shift(now))
 }
 
 impl Server {
     pub(crate) fn failure(&self) -> Option<InvariantViolation> {
-        self.session.borrow().failure.clone()
+        self.session.borrow().guests.failure.clone()
     }
 
     /// The type of the request of the setup that it has not answered yet.
@@ -79,33 +74,33 @@ impl Server {
         self.setup.as_ref().map(|it| it.kind)
     }
 
-    fn start(&self, session: &mut Session, now: Now, is_wiped: bool) -> Result<Guest, String> {
-        let directory = match session.directories.get(&self.number) {
-            Some(known) if !is_wiped => known.clone(),
-            _ => Directory::new(),
+    fn address(&self) -> Address {
+        Address::Node(self.me.number())
+    }
+
+    /// The end of its log, for the report of a failure.
+    fn last_lines(&self) -> String {
+        String::from_iter(self.hosted.iter().map(|hosted| hosted.log.last_lines()))
+    }
+
+    fn start(&self, session: &mut Session, now: Now, is_wiped: bool) -> Option<Hosted> {
+        let kept = session.directories.remove(&self.me).filter(|_| !is_wiped);
+        let node = kept.unwrap_or_else(|| Node::new(None, false));
+        session.directories.insert(self.me, node.clone());
+        let launch = Launch {
+            program: session.setting.program.as_ref()?,
+            hostname: self.me.to_string(),
+            address: None,
+            seed: session.guests.seed,
+            clock: clock(now),
         };
-        let start = Start::new(
-            session.setting.seed,
-            format!("n{}", self.number),
-            clock(now),
-        );
-        let start = start
-            .life(self.life)
-            .directory(&directory)
-            .plain(session.is_plain);
-        session.directories.insert(self.number, directory);
-        let program = session
-            .setting
-            .program
-            .as_ref()
-            .ok_or("there is no program")?;
-        Guest::start(program, &start).map_err(|error| error.to_string())
+        Hosted::start(&mut session.guests, self.me, node, launch)
     }
 
     fn feed(&mut self, session: &mut Session, message: &Message) {
         session.count_received(message);
-        if let Some(guest) = &mut self.guest {
-            guest.feed(message.line());
+        if let Some(hosted) = &self.hosted {
+            hosted.node.feed(message.line());
             self.is_fed = true;
         }
     }
@@ -113,7 +108,7 @@ impl Server {
     fn ask(&mut self, session: &mut Session, kind: &'static str, fields: &str) {
         let client = session.new_client(None);
         let body = format!(r#"{{"type":"{kind}",{fields},"msg_id":1}}"#);
-        let request = session.message(client, Address::Node(self.number), &body);
+        let request = session.message(client, self.address(), &body);
         trace_exchange(format_args!("from {client}: {request}"));
         self.feed(session, &request);
         self.setup = Some(Setup {
@@ -131,16 +126,18 @@ impl Server {
         let Some(setup) = self.setup.as_mut().filter(|it| it.client == reply.dest) else {
             return;
         };
-        let (body, kind, node) = (reply.body(), setup.kind, self.number);
+        let (body, kind, node) = (reply.body(), setup.kind, self.me);
         if body.get("in_reply_to") != Some(1) {
             setup.stray = Some(reply.clone());
         } else if body.kind().strip_suffix("_ok") != Some(kind) {
             let what = counterexample!(
                 WrongAnswer,
-                [node_id(node)],
-                "n{node} answered `{kind}` with {reply} (expected: `{kind}_ok`)"
+                [node],
+                "{node} answered `{kind}` with {reply} (expected: `{kind}_ok`)"
             );
-            session.fail(ANSWERS_INIT, what.quoting(&self.log.last_lines()));
+            session
+                .guests
+                .fail(ANSWERS_INIT, what.quoting(&self.last_lines()));
         } else if kind == "init" && self.config.options.workload.0.name == "broadcast" {
             let topology = self.config.options.topology.json(session.setting.nodes);
             self.ask(session, "topology", &format!(r#""topology":{topology}"#));
@@ -149,10 +146,10 @@ impl Server {
         {
             let what = counterexample!(
                 WrongAnswer,
-                [node_id(node)],
-                "n{node} answered `{kind}` with {reply} (expected: {expected})"
+                [node],
+                "{node} answered `{kind}` with {reply} (expected: {expected})"
             );
-            session.fail(VALID_REPLY, what);
+            session.guests.fail(VALID_REPLY, what);
         } else {
             self.end_setup(session);
             for request in std::mem::take(&mut self.held) {
@@ -183,13 +180,13 @@ impl Server {
                 printable(rest, 300)
             ),
         };
-        let (node, kind, log) = (self.number, setup.kind, self.log.last_lines());
+        let (node, kind, log) = (self.me, setup.kind, self.last_lines());
         let what = counterexample!(
             Unavailable,
-            [node_id(node)],
-            "n{node} has not sent `{kind}_ok` within {SETUP_SECONDS}s. {hint}"
+            [node],
+            "{node} has not sent `{kind}_ok` within {SETUP_SECONDS}s. {hint}"
         );
-        session.fail(ANSWERS_INIT, what.quoting(&log));
+        session.guests.fail(ANSWERS_INIT, what.quoting(&log));
     }
 
     fn on_message(&mut self, session: &mut Session, from: NodeId, message: Message) {
@@ -218,7 +215,7 @@ impl Server {
                 && let Some(body) = session.services.handle(service, request.src, &body, draw)
             {
                 let reply = session.message(request.dest, request.src, &body);
-                match reply.dest == Address::Node(self.number) {
+                match reply.dest == self.address() {
                     true => self.delay(session, 1, now, reply),
                     // The node has passed on the request of another.
                     false => self.route(session, now, reply, out),
@@ -253,42 +250,22 @@ impl Server {
 
     /// Runs the guest until it has seen all its input, and sends what it writes.
     fn run(&mut self, session: &mut Session, now: Now, out: &mut Outbox<Maelstrom>) {
-        while session.failure.is_none()
+        while session.guests.failure.is_none()
             && std::mem::take(&mut self.is_fed)
-            && let Some(guest) = &mut self.guest
+            && let Some(hosted) = &mut self.hosted
         {
-            match guest.step(clock(now)).deadline_ns {
-                Some(at) => out.arm(
-                    Timer::Wake,
-                    Time::from_nanos(at).since(now.mono).max(LEAST_SLEEP),
-                ),
-                None => out.disarm(Timer::Wake),
-            }
-            let (stdout, stderr) = (guest.take_stdout(), guest.take_stderr());
-            let ending = guest.ended().cloned();
-            (self.number, now.mono, &stdout, &stderr).hash(&mut session.digest);
+            let stepped = hosted.step(&mut session.guests, Turn::at(clock(now)), Timer::Wake, out);
             if let Some(recording) = &mut session.recording {
-                let log = recording.logs.entry(self.number).or_default();
-                log.extend(&stderr[..stderr.len().min(MOST_LOG_BYTES - log.len())]);
+                let log = recording.logs.entry(self.me).or_default();
+                log.extend(stepped.stderr.iter().take(MOST_LOG_BYTES - log.len()));
             }
-            self.log.add(stderr);
-            let (reports, name) = (guest.take_reports(), format!("n{}", self.number));
-            for reported in session
-                .assertions
-                .take((node_id(self.number), &name), reports)
-            {
-                if let Reported::Failure(text) = reported {
-                    session.fail(
-                        ASSERTION,
-                        counterexample!(FailedTest, [node_id(self.number)], "{text}"),
-                    );
-                }
-            }
+            hosted.log.add(stepped.stderr);
+            session.guests.take_reports(self.me, false, stepped.reports);
             // The last words of a program that crashes are often no message, and the crash is the cause.
-            if let Some(ending) = ending {
-                return self.on_end(session, &ending, stdout);
+            if let Some(ending) = stepped.ending {
+                return self.on_end(session, &ending, &stepped.stdout);
             }
-            self.on_stdout(session, now, stdout, out);
+            self.on_stdout(session, now, stepped.stdout, out);
         }
     }
 
@@ -299,7 +276,7 @@ impl Server {
         output: Vec<u8>,
         out: &mut Outbox<Maelstrom>,
     ) {
-        let node = self.number;
+        let node = self.me;
         for line in each_line(&self.stdout.complete(output)) {
             match Message::read(session.next_id(), line, |it| session.exists(it)) {
                 Ok(message) => {
@@ -313,41 +290,40 @@ impl Server {
                     } else {
                         printable(line, 300)
                     };
-                    session.fail(
+                    session.guests.fail(
                         VALID_MESSAGE,
                         counterexample!(
                             WrongAnswer,
-                            [node_id(node)],
-                            "n{node} wrote a line that {why}\n  {line}"
+                            [node],
+                            "{node} wrote a line that {why}\n  {line}"
                         ),
                     );
                 }
             }
-            if session.failure.is_some() {
+            if session.guests.failure.is_some() {
                 return;
             }
         }
         if self.stdout.rest().len() > MOST_LINE_BYTES {
             let (size, line) = (MOST_LINE_BYTES >> 20, printable(self.stdout.rest(), 300));
-            let what = format!("n{node} wrote a line beyond the limit of {size} MiB\n  {line}");
-            session.give_up(what);
+            let what = format!("{node} wrote a line beyond the limit of {size} MiB\n  {line}");
+            session.guests.give_up(what);
         }
     }
 
-    fn on_end(&mut self, session: &mut Session, ending: &Ending, stdout: Vec<u8>) {
-        let mut what = format!("n{} {ending}", self.number);
-        if ending.is_imposed() {
-            return session.give_up(what);
-        }
-        if let Some(line) = each_line(&stdout).last() {
-            what += &format!("\n  its last line on stdout: {}", printable(line, 300));
+    /// Fails the run, since a node has no reason to end.
+    fn on_end(&self, session: &mut Session, ending: &Ending, stdout: &[u8]) {
+        let mut evidence = unexpected_end(self.me, ending, "");
+        if let Some(line) = each_line(stdout).last() {
+            evidence.text += &format!("\n  its last line on stdout: {}", printable(line, 300));
         }
         let invariant = match ending {
             Ending::EndlessLoop => NO_ENDLESS_LOOP,
             _ => KEEPS_RUNNING,
         };
-        let evidence = counterexample!(Crash, [node_id(self.number)], "{what}");
-        session.fail(invariant, evidence.quoting(&self.log.last_lines()));
+        session
+            .guests
+            .fail(invariant, evidence.quoting(&self.last_lines()));
     }
 
     /// Ends a step: runs the guest, and waits for the next message to or from a service.
@@ -383,13 +359,12 @@ impl Process for Server {
         let mut server = Server {
             config: config.clone(),
             session: shared.clone(),
-            number: me.number(),
+            me,
             life: life.0,
             started: now.mono,
-            guest: None,
+            hosted: None,
             is_fed: false,
             stdout: Lines::default(),
-            log: Log::new("stderr"),
             setup: None,
             held: Vec::new(),
             in_flight: Default::default(),
@@ -400,10 +375,7 @@ impl Process for Server {
             out.rewrite(vec![Formatted]);
             out.flush();
         }
-        match server.start(session, now, is_wiped) {
-            Ok(guest) => server.guest = Some(guest),
-            Err(why) => session.give_up(format!("{me} could not be started: {why}")),
-        }
+        server.hosted = server.start(session, now, is_wiped);
         let all = node_list(0..session.setting.nodes);
         server.ask(
             session,
@@ -439,16 +411,8 @@ impl Drop for Server {
             return;
         };
         self.end_setup(&mut session);
-        if let Some(guest) = &self.guest {
-            session.digest.write_u64(guest.path_digest());
-            session.reports.add(
-                node_id(self.number),
-                guest.report(),
-                guest.ended().is_some(),
-            );
-            *session.stops.entry(self.number).or_default() += guest.stops();
-            session.is_repeatable &= guest.is_repeatable();
-            session.assertions.end_life(node_id(self.number));
+        if let Some(hosted) = self.hosted.take() {
+            hosted.retire(&mut session.guests);
         }
     }
 }
@@ -456,12 +420,12 @@ impl Drop for Server {
 /// The state of the guest enters the digest of the session instead, which covers earlier lives too.
 impl Hash for Server {
     fn hash<H: Hasher>(&self, state: &mut H) {
-        (self.number, self.life).hash(state);
+        (self.me, self.life).hash(state);
     }
 }
 
 impl fmt::Debug for Server {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "n{}: {:?}", self.number, self.guest)
+        write!(f, "{} in its life {}", self.me, self.life)
     }
 }

@@ -4,22 +4,20 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use netsplit::{Counterexample, InvariantViolation, OpId, Size, Span, counterexample};
+use netsplit::{NodeId, OpId, Size, Span, counterexample};
 use netsplit_checkers::Findings;
 use netsplit_histories::Datum;
-use netsplit_supervisor::{Directory, Program};
+use netsplit_supervisor::Program;
 use netsplit_testbed::world::latency::Latency;
 use netsplit_workloads::{Generator, Limits};
-use rustc_hash::FxHasher;
 
-use super::invariants::{BOUNDED_MESSAGES, KEEPS_RUNNING};
+use super::invariants::BOUNDED_MESSAGES;
 use super::message::{Address, Message};
-use super::mode::node_id;
 use super::options::Options;
 use super::record::{NetworkCounts, Outcomes};
 use super::services::Services;
-use crate::harness::assertions::Assertions;
-use crate::supervised::Reports;
+use crate::host::guests::Guests;
+use crate::host::node::Node;
 
 /// Messages that every run may send, and how many more for each simulated second. See [`Session::allowance`].
 const FREE_MESSAGES: u64 = 100_000;
@@ -32,7 +30,6 @@ pub(crate) type Shared = Rc<RefCell<Session>>;
 /// The constants of a run.
 #[derive(Clone)]
 pub(crate) struct Setting {
-    pub(crate) seed: u64,
     pub(crate) nodes: usize,
     pub(crate) clients: usize,
     /// Latency between a node and a service.
@@ -46,7 +43,7 @@ pub(crate) struct Setting {
 /// What only a [`crate::Record`] needs.
 #[derive(Default)]
 pub(crate) struct Recording {
-    pub(crate) logs: BTreeMap<u32, Vec<u8>>,
+    pub(crate) logs: BTreeMap<NodeId, Vec<u8>>,
     /// Why operations did not succeed.
     pub(crate) errors: BTreeMap<OpId, Datum>,
     /// The text of the history.
@@ -60,7 +57,9 @@ pub(crate) struct Session {
     pub(crate) setting: Setting,
     pub(crate) generator: Generator,
     pub(crate) services: Services,
-    pub(crate) directories: BTreeMap<u32, Directory>,
+    pub(crate) guests: Guests,
+    /// The directory of each node, which outlives its guest.
+    pub(crate) directories: BTreeMap<NodeId, Node>,
     /// Number of nodes whose first life is still being set up. The clients wait for them.
     pub(crate) starting: usize,
     /// By the number in a client's name: its place among the clients of the world, unless it only sets up a node.
@@ -72,21 +71,8 @@ pub(crate) struct Session {
     pub(crate) requests_in_flight: BTreeSet<u64>,
     /// Messages that nodes have sent to nodes and services, with long ones counted several times.
     load: u64,
-    /// Digest of all output with its times, and of the paths of system calls.
-    pub(crate) digest: FxHasher,
-    /// What has gone wrong first.
-    pub(crate) failure: Option<InvariantViolation>,
-    /// What has gone wrong on this machine or in the supervisor, through no fault of the program.
-    pub(crate) trouble: Option<String>,
     /// For each type of request that has never succeeded, what happened to the last one; none once one has.
     pub(crate) last_errors: BTreeMap<&'static str, Option<String>>,
-    pub(crate) reports: Reports,
-    pub(crate) assertions: Assertions,
-    /// How often each node has stopped for its supervisor, over all its lives.
-    pub(crate) stops: BTreeMap<u32, u64>,
-    pub(crate) is_repeatable: bool,
-    /// Whether its guests run under plain ptrace.
-    pub(crate) is_plain: bool,
     pub(crate) recording: Option<Recording>,
 }
 
@@ -103,6 +89,7 @@ impl Session {
         Session {
             generator: Generator::new(options.workload.0, limits),
             services: Services::default(),
+            guests: Guests::default(),
             directories: BTreeMap::new(),
             starting: setting.nodes,
             // The first lives of the clients have the names that the world has for them, from `c1`.
@@ -114,15 +101,7 @@ impl Session {
             network: NetworkCounts::default(),
             requests_in_flight: BTreeSet::new(),
             load: 0,
-            digest: FxHasher::default(),
-            failure: None,
-            trouble: None,
             last_errors: BTreeMap::new(),
-            reports: Reports::default(),
-            stops: BTreeMap::new(),
-            assertions: Assertions::default(),
-            is_repeatable: true,
-            is_plain: false,
             recording: None,
             setting,
         }
@@ -181,31 +160,18 @@ impl Session {
     }
 
     /// Counts a message that a node has written `elapsed` after its start, and fails if that makes a storm.
-    pub(crate) fn count_load(&mut self, node: u32, message: &Message, elapsed: Span) {
+    pub(crate) fn count_load(&mut self, node: NodeId, message: &Message, elapsed: Span) {
         self.load += 1 + (message.size() / BYTES_PER_MESSAGE) as u64;
         let allowed = self.allowance(elapsed);
         if self.load > allowed {
             let (operations, dest) = (self.network.operations, message.dest);
-            self.fail(BOUNDED_MESSAGES, counterexample!(
+            self.guests.fail(BOUNDED_MESSAGES, counterexample!(
                 Livelock,
-                [node_id(node)],
+                [node],
                 "a storm of messages: the nodes have sent more than {allowed} for {}, where each {BYTES_PER_MESSAGE} bytes count as one \
-                 more. Do they answer answers, or pass on what they know already?\n  the last, from n{node} to {dest}: {message}",
+                 more. Do they answer answers, or pass on what they know already?\n  the last, from {node} to {dest}: {message}",
                 netsplit::plural::counted(operations, "operation")
             ));
         }
-    }
-
-    /// Ends the run for a reason that lies with this machine or with a limit of netsplit.
-    pub(crate) fn give_up(&mut self, reason: String) {
-        self.trouble.get_or_insert(reason.clone());
-        self.fail(KEEPS_RUNNING, counterexample!(Crash, [], "{reason}"));
-    }
-
-    pub(crate) fn fail(&mut self, invariant: &'static str, evidence: Counterexample) {
-        self.failure.get_or_insert(InvariantViolation {
-            invariant,
-            evidence,
-        });
     }
 }

@@ -1,8 +1,6 @@
 //! The harness of a run: what its composer is told, and what its guests report.
 
-use std::hash::Hash;
-
-use netsplit::{NegativeControl, NodeId, Outbox, Span, counterexample};
+use netsplit::{NegativeControl, NodeId, Outbox, Span};
 use netsplit_testbed::scenario::Setup;
 use netsplit_testbed::world::director::Order;
 
@@ -10,7 +8,7 @@ use super::calm;
 use super::description::Description;
 use super::mode::{COMMANDS_SUCCEED, Event, System};
 use super::shared::{Aim, Run, world_time};
-use crate::harness::assertions::{ASSERTION, Reported};
+use crate::harness::assertions::Reported;
 use crate::harness::commands::OWN_TEMPLATE;
 use crate::harness::composer::{Composer, PATIENCE, Situation, Stage};
 use crate::harness::selection::Test;
@@ -47,10 +45,10 @@ impl Run {
             .values()
             .flat_map(|versions| &versions[0].tests);
         let has_tests = files.clone().next().is_some();
-        let needs_signal =
-            !self.assertions.is_set_up && files.any(|(file, _)| file.template != OWN_TEMPLATE);
-        let may_signal = !self.assertions.is_set_up
-            && self.assertions.has_lines
+        let needs_signal = !self.guests.assertions.is_set_up
+            && files.any(|(file, _)| file.template != OWN_TEMPLATE);
+        let may_signal = !self.guests.assertions.is_set_up
+            && self.guests.assertions.has_lines
             && !self.system.services.is_empty();
         let calm_time = |test: &Test| match &self.aim {
             Aim::Test => calm::time_of_command(&self.source, &test.name),
@@ -94,23 +92,10 @@ impl Run {
         reports: [Vec<u8>; 2],
         out: &mut Outbox<System>,
     ) {
-        if reports.iter().all(Vec::is_empty) {
-            return;
-        }
-        reports.hash(&mut self.digest);
-        // A driver is not at fault for what it finds, and a node that the evidence names would be accused.
         let is_driver = node.is_client() || self.system.class(node).is_driver;
-        let place = if is_driver {
-            "a driver".to_owned()
-        } else {
-            node.to_string()
-        };
-        for reported in self.assertions.take((node, &place), reports) {
+        for reported in self.guests.take_reports(node, is_driver, reports) {
             match reported {
-                Reported::Failure(text) => self.fail(
-                    ASSERTION,
-                    counterexample!(FailedTest, [(!is_driver).then_some(node)], "{text}"),
-                ),
+                Reported::Failure(_) => {}
                 Reported::Calm(span) => self.orders.push(Order::Calm(span)),
                 Reported::Event(name) => {
                     if let Some(kind) = self

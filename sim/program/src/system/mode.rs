@@ -3,8 +3,8 @@
 use std::fmt;
 
 use netsplit::{
-    Cluster, Config, CustomGuarantee, Extras, FaultModel, Guarantee, InvariantViolation,
-    Invariants, Kinds, Mode, NodeClass, NodeId, Operation, Protocol, Span, kv,
+    Cluster, Config, CustomGuarantee, Extras, FaultModel, Guarantee, InvariantViolation, Kinds,
+    Mode, NodeClass, NodeId, Operation, Protocol, Span, kv,
 };
 use netsplit_testbed::generate::check_survives;
 use netsplit_testbed::scenario::{ModeInfo, Name};
@@ -13,6 +13,7 @@ use netsplit_workloads::calls::{self, Choice, Request, Response};
 use super::options::Options;
 use super::workload;
 use crate::host::client::Client;
+use crate::host::guests::{Failures, Supervised};
 use crate::host::links::Owner;
 use crate::host::message::Message;
 use crate::host::server::Server;
@@ -234,36 +235,15 @@ fn disagreement(cluster: &impl Cluster<System>) -> Option<InvariantViolation> {
     cluster.up().next()?.1.disagreement(&members)
 }
 
-/// The processes notice a failure, and leave it in the run.
-#[derive(Default)]
-pub(crate) struct Failures {
-    /// All nodes start in one event, so steps can follow the first failure.
-    is_reported: bool,
-}
+impl Supervised for System {
+    const INVARIANTS: &'static [&'static str] = NAMES;
+    const INVARIANT_DOCS: &'static [&'static str] = DOCS;
 
-impl Invariants<System> for Failures {
-    const NAMES: &'static [&'static str] = NAMES;
-    const DOCS: &'static [&'static str] = DOCS;
-
-    fn after_step(
-        &mut self,
-        cluster: &impl Cluster<System>,
-        _: NodeId,
-        found: &mut Vec<InvariantViolation>,
-    ) {
-        let failure = cluster.up().next().and_then(|it| it.1.failure());
-        found.extend(failure.filter(|_| !std::mem::replace(&mut self.is_reported, true)));
+    fn failure(server: &Server) -> Option<InvariantViolation> {
+        server.failure()
     }
 
-    fn after_calm(&mut self, cluster: &impl Cluster<System>, found: &mut Vec<InvariantViolation>) {
-        found.extend(cluster.up().find_map(|(_, it)| it.failure()));
-    }
-
-    fn after_timeout(
-        &mut self,
-        cluster: &impl Cluster<System>,
-        found: &mut Vec<InvariantViolation>,
-    ) {
-        found.extend(disagreement(cluster).filter(|_| first_unready(cluster).is_none()));
+    fn after_timeout(cluster: &impl Cluster<System>) -> Option<InvariantViolation> {
+        disagreement(cluster).filter(|_| first_unready(cluster).is_none())
     }
 }

@@ -2,7 +2,7 @@
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
-use std::hash::{BuildHasher, Hasher};
+use std::hash::BuildHasher;
 use std::rc::Rc;
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -31,7 +31,7 @@ use crate::file::{self, invalid};
 use crate::harness::assertions::EVENT_PREFIX;
 use crate::host::client::Client;
 use crate::identity::Identity;
-use crate::supervised::{self, STOPS};
+use crate::supervised;
 use crate::text::{joined, printable};
 
 /// The most nodes whose complaints a violation shows.
@@ -258,6 +258,7 @@ impl SystemScenario {
         };
         self.run_for((0, Aim::Requests), measures, |shared, run| {
             match shared
+                .guests
                 .failure
                 .as_ref()
                 .filter(|_| !shared.evidence.ends_trial())
@@ -340,10 +341,7 @@ fn describe(system: &Description, identity: &Identity) -> String {
             .chain(services)
             .filter(|name| !name.is_empty()),
     );
-    let identity = identity
-        .parts()
-        .map(|(key, value)| format!("{key} {value}"));
-    format!("{} ({})", joined(paths, ", "), joined(identity, ", "))
+    format!("{} ({identity})", joined(paths, ", "))
 }
 
 impl Session<System> for shared::Run {
@@ -396,24 +394,12 @@ fn complaints(shared: &shared::Run) -> (Option<netsplit::NodeId>, String) {
 
 /// Adds to a result what only the processes of its run know.
 fn complete(scenario: &Scenario<System>, run: &mut Run, shared: &shared::Run) {
-    run.digest = netsplit::hash::mix(run.digest ^ shared.digest.finish());
-    let starts = |node| {
-        (
-            "starts",
-            shared.starts.get(node).copied().unwrap_or(0).into(),
-        )
-    };
-    let gauges = shared
-        .stops
-        .iter()
-        .map(|(node, stops)| (*node, vec![(STOPS, *stops), starts(node)]));
-    run.gauges = gauges.collect();
-    run.cost = supervised::cost(run, scenario.servers.len());
+    shared.guests.add_figures(run, scenario.servers.len());
     let (suspect, complaints) = complaints(shared);
     let is_unreported = !run.violations.iter().any(|it| NAMES.contains(&it.broken));
     for violation in run.violations.iter_mut().filter(|it| it.broken == RECOVERS) {
         // Invariants run after the steps of servers, and none may follow the failure of a client.
-        match shared.failure.as_ref().filter(|_| is_unreported) {
+        match shared.guests.failure.as_ref().filter(|_| is_unreported) {
             Some(it) => {
                 (violation.broken, violation.evidence) = (it.invariant, it.evidence.clone())
             }
@@ -429,7 +415,10 @@ fn complete(scenario: &Scenario<System>, run: &mut Run, shared: &shared::Run) {
              If that is intended, write under [expect]: untested = \"{RECOVERS}\""
         )));
     }
-    let has_checked = shared.assertions.judge(run, &shared.system.options.history);
+    let has_checked = shared
+        .guests
+        .assertions
+        .judge(run, &shared.system.options.history);
     claims::add(scenario, run, shared, has_checked);
     if run.violations.is_empty() {
         run.unknown.extend(shared.doubts.iter().cloned());
@@ -457,10 +446,7 @@ fn complete(scenario: &Scenario<System>, run: &mut Run, shared: &shared::Run) {
     let (date, installations) = (shared.system.options.date, shared.system.servers.values());
     let mut files = installations.flatten().flat_map(|it| &it.files);
     let refused = files.find_map(|(path, text)| date.refuses(path, text));
-    shared.reports.blame_date(run, date, refused);
-    let (trouble, interruption) = (shared.trouble.as_deref(), &shared.interruption);
-    (shared.reports).qualify(run, trouble, interruption.is_none());
-    run.unknown
-        .extend(interruption.clone().filter(|_| trouble.is_none()));
+    shared.guests.reports.blame_date(run, date, refused);
+    shared.guests.qualify(run);
     (shared.system.composed.iter()).for_each(|composed| composed.project.conceal_secrets(run));
 }

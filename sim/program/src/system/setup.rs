@@ -19,7 +19,8 @@ const MORE_TIME: &str = "If it only needs more time, raise `recovery` under [opt
 
 /// Acquits a system that does not start without faults either, or whose start takes most of the time that we give a recovery.
 pub(super) fn judge_start(run: &mut Run, shared: &shared::Run) {
-    let (Some(first), Aim::Test, None) = (run.violations.first(), &shared.aim, &shared.trouble)
+    let (Some(first), Aim::Test, None) =
+        (run.violations.first(), &shared.aim, &shared.guests.trouble)
     else {
         return;
     };
@@ -67,7 +68,7 @@ pub(super) fn judge_signal(scenario: &Setup, run: &mut Run, shared: &shared::Run
     if shared.lacks_signal && has_failed && !scenario.expect.is_untested(SETUP) {
         run.acquit(&why());
     }
-    if shared.lacks_signal || shared.assertions.is_set_up {
+    if shared.lacks_signal || shared.guests.assertions.is_set_up {
         run.tested.of_mode.add(
             ClaimKind::Setup,
             SETUP,
@@ -79,7 +80,7 @@ pub(super) fn judge_signal(scenario: &Setup, run: &mut Run, shared: &shared::Run
 /// Makes a run unknown whose setup never ended, or ended too late. `complaints` are those of its nodes.
 pub(super) fn judge(scenario: &Setup, run: &mut Run, shared: &shared::Run, complaints: &str) {
     let is_stuck = shared.setup_done < shared.system.options.setup.len()
-        && shared.starts.keys().any(|it| it.is_client());
+        && shared.guests.starts.keys().any(|it| it.is_client());
     let why = if is_stuck {
         // No operation was begun, so the system has not failed any.
         run.violations.retain(|it| it.broken != RECOVERS);

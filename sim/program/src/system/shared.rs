@@ -6,10 +6,7 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 use std::rc::Rc;
 use std::sync::Arc;
 
-use netsplit::{
-    Counterexample, InvariantViolation, NegativeControl, NodeId, Span, StreamId, Time,
-    counterexample,
-};
+use netsplit::{NegativeControl, NodeId, Span, StreamId, Time};
 use netsplit_checkers::statements::Statements;
 use netsplit_supervisor::Hosts;
 use netsplit_testbed::Source;
@@ -22,7 +19,6 @@ use netsplit_testbed::world::current_step;
 use netsplit_testbed::world::director::{Order, Orders};
 use netsplit_workloads::Limits;
 use netsplit_workloads::calls::{Calls, Choice, Observers};
-use rustc_hash::FxHasher;
 
 use super::description::{Description, Nodes};
 use super::evidence::Evidence;
@@ -30,12 +26,11 @@ use super::mode::COMMANDS_SUCCEED;
 use super::options::TimesFrom;
 use super::{composing, workload};
 use crate::container::service::Condition;
-use crate::harness::assertions::{ASSERTION, Assertions};
+use crate::harness::assertions::ASSERTION;
 use crate::harness::composer::{Composer, Stage};
+use crate::host::guests::Guests;
 use crate::host::message::Payload;
-use crate::host::recording::Recordings;
 use crate::host::storage::Storage;
-use crate::supervised::Reports;
 
 pub(crate) type Shared = Rc<RefCell<Run>>;
 
@@ -73,15 +68,11 @@ pub(crate) struct Run {
     pub(crate) measured: Option<Span>,
     /// The scenario, from which trials are made.
     pub(super) source: Source,
-    /// The seed of guests that start now.
-    pub(crate) seed: u64,
-    /// That of the run, while its start has another.
+    pub(crate) guests: Guests,
+    /// The seed of the run, while its guests start with another.
     pub(crate) own_seed: Option<u64>,
     /// The seed with which the programs of clients boot.
     pub(crate) seed_of_clients: u64,
-    /// See [`RunOptions::is_plain`].
-    pub(crate) is_plain: bool,
-    pub(crate) recordings: Option<Rc<Recordings>>,
     pub(crate) system: Arc<Description>,
     /// They have their present addresses.
     pub(crate) nodes: Nodes,
@@ -104,7 +95,6 @@ pub(crate) struct Run {
     pub(crate) completed: BTreeSet<NodeId>,
     /// How often each container with a restart policy has exited in a row, and when last.
     pub(crate) exits: BTreeMap<NodeId, (u32, Time)>,
-    pub(crate) assertions: Assertions,
     pub(crate) composer: Option<Composer>,
     /// For the key and the subject of a fault that only a server can carry out: why it has failed, or `None` once it has not.
     pub(crate) attempts: BTreeMap<(&'static str, String), Option<String>>,
@@ -135,21 +125,8 @@ pub(crate) struct Run {
     pub(crate) has_commanded: bool,
     /// The servers that have exited with 0 though nobody told them to, and have not started since.
     pub(crate) quitters: BTreeSet<NodeId>,
-    /// How many guests each node has started.
-    pub(crate) starts: BTreeMap<NodeId, u32>,
     /// What each node did not get done, as far as it is known: the likely causes if the run does not recover.
     pub(crate) complaints: BTreeMap<NodeId, String>,
-    /// Digest of all output with its times, and of the paths of system calls.
-    pub(crate) digest: FxHasher,
-    /// What has gone wrong first.
-    pub(crate) failure: Option<InvariantViolation>,
-    /// What has gone wrong on this machine or in the scenario, through no fault of the system.
-    pub(crate) trouble: Option<String>,
-    pub(crate) reports: Reports,
-    /// How often the guests of each node have stopped for their supervisor.
-    pub(crate) stops: BTreeMap<NodeId, u64>,
-    /// Where a thread was first interrupted in real time.
-    pub(crate) interruption: Option<String>,
     shows_payloads: bool,
     pub(crate) call_cpu: CpuSetup,
     /// If its performance is measured: the observers, the beginning of the window, and the processor time of each server since then.
@@ -204,12 +181,22 @@ impl Run {
         // A recording has no calls to show, and no story of its disk.
         let is_shown = journal::wants(Detail::Programs);
         let may_copy = !options.is_plain && !is_shown;
+        // Without clients, nothing else can show a control.
+        let decisive: &[&str] = match system.options.is_autonomous() {
+            true => &[ASSERTION, COMMANDS_SUCCEED],
+            false => &[],
+        };
         Run {
-            seed: setup.start_seed.unwrap_or(seed),
+            guests: Guests {
+                seed: setup.start_seed.unwrap_or(seed),
+                is_plain: options.is_plain,
+                recordings: may_copy.then(kept::get).flatten(),
+                decisive: matches!(aim, Aim::Control(_)).then_some(decisive),
+                trouble: system.missing.clone(),
+                ..Guests::default()
+            },
             own_seed: setup.start_seed.map(|_| seed),
             seed_of_clients: setup.start_seed.map_or(seed, |it| it / SHARED_STARTS),
-            is_plain: options.is_plain,
-            recordings: may_copy.then(kept::get).flatten(),
             calls: (Calls::new(&system.options, limits), workload::draws(seed)),
             last_writer: setup.workload.clients - setup.workload.readers,
             storages: BTreeMap::new(),
@@ -220,7 +207,6 @@ impl Run {
             unready: system.servers.keys().copied().collect(),
             completed: BTreeSet::new(),
             exits: BTreeMap::new(),
-            assertions: Assertions::default(),
             composer: system
                 .has_composer()
                 .then(|| composing::composer(&system, setup, seed, &aim)),
@@ -249,14 +235,7 @@ impl Run {
             statements: Statements::default(),
             has_commanded: false,
             quitters: BTreeSet::new(),
-            starts: BTreeMap::new(),
             complaints: BTreeMap::new(),
-            digest: FxHasher::default(),
-            failure: None,
-            trouble: system.missing.clone(),
-            reports: Reports::default(),
-            stops: BTreeMap::new(),
-            interruption: None,
             shows_payloads: journal::wants(Detail::Payloads),
             system,
         }
@@ -301,7 +280,7 @@ impl Run {
         let lacks = |(name, condition): &(String, Condition)| {
             let mut awaited = services.iter().filter(|(_, service)| service.name == *name);
             !awaited.all(|(id, _)| match condition {
-                Condition::Started => self.starts.contains_key(id),
+                Condition::Started => self.guests.starts.contains_key(id),
                 Condition::Healthy => self.ready.contains(id),
                 Condition::Completed => self.completed.contains(id),
             })
@@ -320,7 +299,7 @@ impl Run {
             && self.has_reached(Stage::Preparing)
             && (!waits_for_all || self.starting.is_empty())
         {
-            (self.seed, self.own_seed) = (seed, None);
+            (self.guests.seed, self.own_seed) = (seed, None);
             self.storages.values().for_each(|it| it.node.turn_off(seed));
             self.orders.push(Order::Vary(seed));
         }
@@ -433,26 +412,5 @@ impl Run {
 
     pub(crate) fn is_control(&self) -> bool {
         matches!(self.aim, Aim::Control(_))
-    }
-
-    /// Ends the run with a violation. A control goes on until each check has had its turn.
-    pub(crate) fn fail(&mut self, invariant: &'static str, evidence: Counterexample) {
-        let is_last_word = self.system.options.is_autonomous()
-            && [ASSERTION, COMMANDS_SUCCEED].contains(&invariant);
-        if !self.is_control() || is_last_word || self.trouble.is_some() {
-            (self.failure).get_or_insert(InvariantViolation {
-                invariant,
-                evidence,
-            });
-        }
-    }
-
-    /// Ends the run for a reason that lies with this machine or with the scenario.
-    pub(crate) fn give_up(&mut self, reason: String) {
-        self.trouble.get_or_insert(reason.clone());
-        self.fail(
-            super::mode::KEEPS_RUNNING,
-            counterexample!(Crash, [], "{reason}"),
-        );
     }
 }

@@ -66,7 +66,7 @@ pub(super) fn judge(scenario: &Scenario<System>, run: &mut Run, shared: &shared:
             || WORLD_GUARANTEES.contains(&name) && ![RECOVERS, SHORT_OUTAGES].contains(&name)
     };
     let mut broken = run.violations.iter().map(|it| it.broken);
-    let is_decided = shared.trouble.is_some() || broken.clone().any(is_without_clients);
+    let is_decided = shared.guests.trouble.is_some() || broken.clone().any(is_without_clients);
     let (system, evidence) = (&*shared.system, &shared.evidence);
     let is_proved = writes(system).iter().all(|it| evidence.proves(it))
         && !(broken.clone()).any(|it| it == VALID_RESPONSE || Some(it) == doubted(system));

@@ -8,6 +8,7 @@ use netsplit_workloads::calls::{Request, Response};
 use super::{Client, POLL_INTERVAL};
 use crate::host::hosted::Hosted;
 use crate::host::links::Owner;
+use crate::host::sockets;
 use crate::system::mode::{System, Timer};
 use crate::system::options::TimesFrom;
 use crate::system::shared::Run;
@@ -62,8 +63,9 @@ impl Client {
         let Some(Running { hosted, .. }) = &mut self.command else {
             return;
         };
-        let mut output = hosted.step(run, &self.links, now, out);
-        hosted.send(run, &mut self.links, &mut output, out);
+        let output = sockets::step(run, (hosted, Owner::Command), &self.links, now, out);
+        self.links
+            .depart(run, Owner::Command, output.departures, out);
         hosted.log.add([output.stdout, output.stderr].concat());
         if output.ending.is_some() {
             self.end_command(run, output.ending, out);
@@ -80,7 +82,7 @@ impl Client {
         let Some(Running { hosted, words, op }) = self.command.take() else {
             return;
         };
-        let log = hosted.end(run, &mut self.links, out);
+        let log = sockets::end(run, (hosted, Owner::Command), &mut self.links, out);
         out.disarm(Timer::CommandTimeout);
         let how = ending.as_ref().map_or_else(
             || format!("has not ended within {COMMAND_TIMEOUT}"),

@@ -6,6 +6,7 @@ use super::Client;
 use crate::clients;
 use crate::host::hosted::Hosted;
 use crate::host::links::Owner;
+use crate::host::sockets;
 use crate::output::trace_exchange;
 use crate::system::mode::System;
 use crate::system::shared::Run;
@@ -25,20 +26,22 @@ impl Client {
             .system
             .client_command(command, (&run.nodes, self.me), named);
         let found = found
-            .map_err(|why| run.give_up(format!("{} cannot run a command: {why}", self.me)))
+            .map_err(|why| {
+                run.guests
+                    .give_up(format!("{} cannot run a command: {why}", self.me))
+            })
             .ok()?;
         let words = printable(joined(&found.words, " "), 300);
         trace_exchange(format_args!("runs {words}"));
-        Some((
-            Hosted::start(run, (self.me, owner), &found, None, now)?,
-            words,
-        ))
+        let node = sockets::node_of_client(run, self.me)?;
+        let hosted = sockets::start(run, (self.me, owner), &found, node, now)?;
+        Some((hosted, words))
     }
 
     pub(super) fn run_program(&mut self, run: &mut Run, now: Now, out: &mut Outbox<System>) {
         while let Some(hosted) = &mut self.program {
-            let mut output = hosted.step(run, &self.links, now, out);
-            hosted.send(run, &mut self.links, &mut output, out);
+            let output = sockets::step(run, (hosted, Owner::Main), &self.links, now, out);
+            self.links.depart(run, Owner::Main, output.departures, out);
             hosted.log.add(output.stderr);
             let is_fed = self.call(run, now, Some(clients::Input::Output(output.stdout)), out);
             if let Some(ending) = output.ending {
@@ -57,9 +60,10 @@ impl Client {
         why: String,
         out: &mut Outbox<System>,
     ) -> String {
-        match self.program.take() {
-            Some(hosted) => format!("its program {why}{}", hosted.end(run, &mut self.links, out)),
-            None => why,
-        }
+        let Some(hosted) = self.program.take() else {
+            return why;
+        };
+        let log = sockets::end(run, (hosted, Owner::Main), &mut self.links, out);
+        format!("its program {why}{log}")
     }
 }

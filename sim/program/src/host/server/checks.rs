@@ -38,7 +38,7 @@ impl Server {
         };
         let (check, server) = (&*pattern.event.name, self.me);
         if rule == Rule::NeverLess && value.parse::<i128>().is_err() {
-            return run.give_up(format!("`{NEVER_LESS}.{check}` needs a whole number in its last group, and has found `{value}`"));
+            return run.guests.give_up(format!("`{NEVER_LESS}.{check}` needs a whole number in its last group, and has found `{value}`"));
         }
         // Classes may be clusters of their own.
         let class = leads
@@ -50,7 +50,7 @@ impl Server {
             key: joined(groups.into_iter().chain(class), ", "),
             value,
             server,
-            life: run.starts.get(&server).copied().unwrap_or(0),
+            life: run.guests.starts.get(&server).copied().unwrap_or(0),
         };
         if let Some(InvariantViolation {
             invariant,
@@ -58,7 +58,8 @@ impl Server {
         }) = run.statements.add(statement)
         {
             evidence.text += &format!("\n  its line: {}", printable(line, 300));
-            run.fail(if leads { ONE_LEADER } else { invariant }, evidence);
+            run.guests
+                .fail(if leads { ONE_LEADER } else { invariant }, evidence);
         }
     }
 

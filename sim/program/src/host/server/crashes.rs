@@ -132,7 +132,7 @@ impl Server {
 
     pub(super) fn fail_for_crash(&self, run: &mut Run, evidence: Counterexample) {
         run.has_crashed_after_start |= run.ready.contains(&self.me);
-        run.fail(KEEPS_RUNNING, evidence);
+        run.guests.fail(KEEPS_RUNNING, evidence);
     }
 
     /// Fails the run for a process of the server that has crashed while its first process goes on.

@@ -5,7 +5,9 @@ use netsplit_supervisor::Ending;
 
 use super::{Phase, Server};
 use crate::container::service::{Condition, Restart};
+use crate::host::hosted::unexpected_end;
 use crate::host::links::Owner;
+use crate::host::sockets;
 use crate::system::mode::{EXITS, KEEPS_RUNNING, System, Timer};
 use crate::system::shared::{Run, world_time};
 use crate::text::{joined, printable};
@@ -22,12 +24,14 @@ impl Server {
     pub(super) fn on_end(&mut self, run: &mut Run, ending: &Ending, out: &mut Outbox<System>) {
         let hosted = self.hosted.take();
         let log = hosted
-            .map(|it| it.end(run, &mut self.links, out))
+            .map(|it| sockets::end(run, (it, Owner::Main), &mut self.links, out))
             .unwrap_or_default();
         let me = self.me;
         self.role = None;
         if let Some(missing) = self.symptoms.missing_behind(None, ending) {
-            return run.give_up(format!("{missing}, so {me} {ending}{log}"));
+            return run
+                .guests
+                .give_up(format!("{missing}, so {me} {ending}{log}"));
         }
         let is_crash = !self.is_ended_by_operator(ending) && !self.is_crash_excused(run);
         if let Some(crash) = self.symptoms.crash(ending).filter(|_| is_crash) {
@@ -42,7 +46,7 @@ impl Server {
         if let (Phase::Starting(index), true) = (self.phase, self.is_installing()) {
             if *ending != Ending::Exit(0) {
                 let words = joined(&self.installation.commands[index].words, " ");
-                return run.fail(
+                return run.guests.fail(
                     KEEPS_RUNNING,
                     counterexample!(Crash, [me], "`{}` on {me} {ending}", printable(words, 200))
                         .quoting(&log),
@@ -73,10 +77,8 @@ impl Server {
         let may_exit = self.system.class(me).may_exit || run.is_control();
         match run.storages.get_mut(&me) {
             _ if *ending == Ending::EndlessLoop => {
-                run.fail(
-                    KEEPS_RUNNING,
-                    counterexample!(Livelock, [me], "{me} {ending}").quoting(log),
-                );
+                run.guests
+                    .fail(KEEPS_RUNNING, unexpected_end(me, ending, log));
             }
             _ if self.has_disk_error => self.links.stop("exited after an error of its disk", out),
             _ if self.is_ended_by_operator(ending) => self.links.stop("ended after a signal", out),
@@ -102,15 +104,14 @@ impl Server {
             _ if may_exit => self.links.stop("exited", out),
             _ if is_clean && !run.ready.contains(&me) => {
                 let hint = "before it was ready. A server must stay in the foreground";
-                run.fail(
+                run.guests.fail(
                     KEEPS_RUNNING,
                     counterexample!(Crash, [me], "{me} {ending} {hint}").quoting(log),
                 );
             }
-            _ => run.fail(
-                KEEPS_RUNNING,
-                counterexample!(Crash, [me], "{me} {ending}").quoting(log),
-            ),
+            _ => run
+                .guests
+                .fail(KEEPS_RUNNING, unexpected_end(me, ending, log)),
         }
     }
 

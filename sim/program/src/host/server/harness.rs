@@ -71,7 +71,7 @@ impl Server {
                         is_killed: false,
                     },
                 )),
-                Err(why) => run.give_up(format!(
+                Err(why) => run.guests.give_up(format!(
                     "the test command `{}` cannot run: {why}",
                     file.name()
                 )),
@@ -121,13 +121,13 @@ impl Server {
                     waits()
                 )),
                 Kill::Hangs(calm, waited) => {
-                    run.assertions.note(&name, PropertyKind::Command, Some(false));
+                    run.guests.assertions.note(&name, PropertyKind::Command, Some(false));
                     let evidence = counterexample!(
                         FailedTest,
                         [],
                         "the test command `{name}` hangs: it has not ended {waited} after the last fault, and takes {calm} without faults"
                     );
-                    run.fail(COMMANDS_SUCCEED, evidence.quoting(&waits()));
+                    run.guests.fail(COMMANDS_SUCCEED, evidence.quoting(&waits()));
                 }
             }
             guest.kill_command(*id);
@@ -180,7 +180,7 @@ impl Server {
             return true;
         }
         if let Some(missing) = self.symptoms.missing_behind(Some(*id), ending) {
-            run.give_up(format!(
+            run.guests.give_up(format!(
                 "{missing}, so the test command `{name}` {ending}{}",
                 self.last_lines()
             ));
@@ -189,10 +189,11 @@ impl Server {
         if run.aim == Aim::Command(name.clone()) {
             run.end_trial(world_time().since(since));
         }
-        run.assertions
+        run.guests
+            .assertions
             .note(&name, PropertyKind::Command, Some(has_passed));
         if !has_passed {
-            run.fail(
+            run.guests.fail(
                 COMMANDS_SUCCEED,
                 counterexample!(FailedTest, [], "the test command `{name}` {ending}")
                     .quoting(&self.last_lines()),
@@ -234,9 +235,9 @@ impl Server {
                         times.map_or(HEALTH_INTERVAL, |times| times.timeout),
                     );
                 }
-                Err(why) => {
-                    run.give_up(format!("the health check of {} cannot run: {why}", self.me))
-                }
+                Err(why) => run
+                    .guests
+                    .give_up(format!("the health check of {} cannot run: {why}", self.me)),
             },
             (None, None) => self.become_ready(run, out),
         }

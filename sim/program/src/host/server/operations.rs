@@ -49,9 +49,9 @@ impl Server {
                     }),
                     files,
                 ) {
-                    (Err(error), _) => {
-                        run.give_up(format!("the files of {me} cannot be written: {error}"))
-                    }
+                    (Err(error), _) => run
+                        .guests
+                        .give_up(format!("the files of {me} cannot be written: {error}")),
                     (Ok(is_hit), Some(files)) => {
                         let why = || {
                             format!(
@@ -141,7 +141,7 @@ impl Server {
             .install(&nodes, self.me, out.host().version as usize)
         {
             Ok(installation) => self.installation = Arc::new(installation),
-            Err(error) => run.give_up(error.to_string()),
+            Err(error) => run.guests.give_up(error.to_string()),
         }
     }
 }

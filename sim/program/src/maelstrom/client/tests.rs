@@ -25,7 +25,6 @@ impl Bench {
         };
         let latency = Latency::Uniform(SpanRange::exactly(Span::millis(1)));
         let setting = Setting {
-            seed: 0,
             nodes,
             clients: 1,
             latency,
@@ -132,7 +131,14 @@ fn reply_of_another_type_is_a_failure() {
     bench.ask("generate", Datum::Nil);
     assert_eq!(bench.reply(r#""type":"generate","id":1"#), "unknown");
     assert_eq!(
-        bench.session.borrow().failure.as_ref().unwrap().invariant,
+        bench
+            .session
+            .borrow()
+            .guests
+            .failure
+            .as_ref()
+            .unwrap()
+            .invariant,
         VALID_REPLY
     );
 }

@@ -1,0 +1,100 @@
+//! The transport of the mode `system`: a guest has an address, and its connections are streams of the world.
+
+use std::path::Path;
+
+use netsplit::{NodeId, Now, Outbox, Time};
+use netsplit_supervisor::Pace;
+
+use super::hosted::{Hosted, Launch, clock};
+use super::links::{Links, Owner};
+use super::node::{Node, Stepped, Turn};
+use super::programs::{Command, DIRECTORY};
+use crate::clients::PYTHON_MODULE;
+use crate::system::mode::{System, Timer};
+use crate::system::shared::Run;
+
+/// A new node with the files of a client. If they cannot be written, the run ends.
+pub(super) fn node_of_client(run: &mut Run, id: NodeId) -> Option<Node> {
+    let node = Node::new(run.guests.recordings.clone(), false);
+    let files = run.system.options.client.files.clone();
+    let written = node.change_files(files, |directory, own| {
+        let own = own.iter().map(|(path, text)| (&**path, &**text));
+        let mut all = [PYTHON_MODULE].into_iter().chain(own);
+        all.try_for_each(|(path, text)| {
+            directory.put_file(&Path::new(DIRECTORY).join(path), text.as_bytes())
+        })
+    });
+    let give_up = |why| (run.guests).give_up(format!("{id} could not be started: {why}"));
+    written.map_err(give_up).ok().and(Some(node))
+}
+
+/// Starts a command at the present address of a node. If that fails, the run ends.
+pub(super) fn start(
+    run: &mut Run,
+    (id, owner): (NodeId, Owner),
+    command: &Command,
+    node: Node,
+    now: Now,
+) -> Option<Hosted> {
+    let mut launch = Launch {
+        program: &command.program,
+        hostname: run.system.hostname(id),
+        address: Some(run.nodes[&id].address),
+        seed: run.guests.seed,
+        clock: clock(now),
+    };
+    // The program of a client is started anew after each timeout. Its boot is the same in many runs, whenever that is.
+    let boots = id.is_client() && owner == Owner::Main;
+    if boots {
+        (launch.seed, launch.clock) = (run.seed_of_clients, run.system.options.date.eve());
+    }
+    let hosted = Hosted::start(&mut run.guests, id, node, launch)?;
+    if boots {
+        hosted.node.boot(run.guests.seed, clock(now));
+    }
+    Some(hosted)
+}
+
+/// Runs a guest at the pace of its machine until it waits. Its departures are left for [`Links::depart`].
+pub(super) fn step(
+    run: &mut Run,
+    (hosted, owner): (&Hosted, Owner),
+    links: &Links,
+    now: Now,
+    out: &mut Outbox<System>,
+) -> Stepped {
+    let (id, host) = (hosted.id, *out.host());
+    let costs = if id.is_client() {
+        Default::default()
+    } else {
+        run.call_cpu
+    };
+    let turn = Turn {
+        clock: clock(now),
+        pace: match host.slowdown {
+            _ if host.is_paused => Pace::Stopped,
+            Some(factor) => Pace::Slow(factor),
+            None => Pace::Full,
+        },
+        costs_ns: (costs.message.as_nanos(), costs.kib.as_nanos()),
+        undelivered: Some(links.undelivered(owner, out.undelivered())),
+    };
+    let mut stepped = hosted.step(&mut run.guests, turn, Timer::Wake(owner), out);
+    let [was_busy, busy_until] = stepped.busy_until_ns.map(Time::from_nanos);
+    let was_busy = was_busy.max(now.mono);
+    run.add_work(id, busy_until.max(was_busy).since(was_busy));
+    run.take_reports(id, std::mem::take(&mut stepped.reports), out);
+    stepped
+}
+
+/// Kills a guest on a node that goes on, and drops its connections. Returns the end of its log.
+pub(super) fn end(
+    run: &mut Run,
+    (hosted, owner): (Hosted, Owner),
+    links: &mut Links,
+    out: &mut Outbox<System>,
+) -> String {
+    links.abandon(run, owner, out);
+    out.disarm(Timer::Wake(owner));
+    hosted.retire(&mut run.guests)
+}
