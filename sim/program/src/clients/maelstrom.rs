@@ -1,26 +1,18 @@
 //! A client with code: a program that takes operations as JSON lines, in the envelope and with the errors of Maelstrom.
 
+use netsplit::NodeId;
 use netsplit_histories::{Datum, Op};
 use netsplit_testbed::scenario::ScenarioError;
-use serde_json::{Value, json};
 
 use super::table::{Key, Kind, Table};
 use super::{Answer, Call, Client, Input, Io, Protocol};
+use crate::maelstrom::body::{self, Body, KEY_DOES_NOT_EXIST, PRECONDITION_FAILED, is_definite};
 use crate::output::{Lines, each_line};
 use crate::text::printable;
 
 /// The sender of all operations.
 const DRIVER: &str = "c0";
 const INIT_ID: u64 = 1;
-
-/// Maelstrom's codes for a key that does not exist, and for a `cas` that does not match.
-pub(crate) const KEY_DOES_NOT_EXIST: i64 = 20;
-pub(crate) const PRECONDITION_FAILED: i64 = 22;
-
-/// Whether an error with this code says that the operation did not happen and never will.
-pub(crate) fn is_definite(code: i64) -> bool {
-    matches!(code, 1 | 10 | 11 | 12 | 14 | 20 | 21 | 22 | 30)
-}
 
 /// The conversation with one life of the program.
 #[derive(Clone, Default)]
@@ -50,19 +42,16 @@ impl Client for Maelstrom {
         let Some(operation) = io.call().and_then(Call::operation) else {
             return;
         };
+        let name = |id: &NodeId| Datum::Text(id.to_string());
         if self.last_id == 0 {
-            let init = json!({ "type": "init", "node_id": io.me, "node_ids": io.asked });
-            io.effects.stdin = self.line(init, io);
+            let servers = io.asked.iter().map(name).collect();
+            let fields = [("node_id", name(&io.me)), ("node_ids", servers)];
+            io.effects.stdin = self.line("init", &fields, io);
         }
-        let mut body = json!({ "type": operation.message_type() });
-        for (field, value) in operation.request_fields(op) {
-            body[field] = json!(value);
-        }
-        if let Some(key) = op.key {
-            body["key"] = format!("k{key}").into();
-        }
-        body["node"] = json!(io.server);
-        self.unsent = Some(self.line(body, io));
+        let mut fields = operation.request_fields(op);
+        fields.extend(op.key.map(|key| ("key", Datum::Text(format!("k{key}")))));
+        fields.push(("node", name(&io.server)));
+        self.unsent = Some(self.line(operation.message_type(), &fields, io));
         self.hand_over(io);
     }
 
@@ -88,14 +77,12 @@ impl Client for Maelstrom {
 }
 
 impl Maelstrom {
-    fn line(&mut self, mut body: Value, io: &mut Io<'_>) -> String {
+    fn line(&mut self, kind: &str, fields: &[(&str, Datum)], io: &mut Io<'_>) -> String {
         self.last_id += 1;
-        body["msg_id"] = self.last_id.into();
-        io.effects.sent = Some(body.to_string());
-        format!(
-            "{}\n",
-            json!({ "src": DRIVER, "dest": io.me, "body": body })
-        )
+        let (me, body) = (io.me, body::request(kind, fields, self.last_id));
+        let line = format!(r#"{{"src":"{DRIVER}","dest":"{me}","body":{body}}}"#);
+        io.effects.sent = Some(body);
+        line + "\n"
     }
 
     fn hand_over(&mut self, io: &mut Io<'_>) {
@@ -105,9 +92,9 @@ impl Maelstrom {
 
     fn read_line(&mut self, line: &[u8], io: &mut Io<'_>) {
         let text = format!("its program wrote `{}`", printable(line, 200));
-        let message = serde_json::from_slice::<Value>(line).unwrap_or_default();
-        let (body, call) = (&message["body"], io.call());
-        match (body["in_reply_to"].as_u64(), call) {
+        let message = Body::of(str::from_utf8(line).unwrap_or_default());
+        let body = &Body::of(message.text("body").unwrap_or_default());
+        match (body.get("in_reply_to"), io.call()) {
             (None, _) => {
                 let why = "which is no JSON with `body.in_reply_to`. A log belongs on stderr";
                 io.end(Answer::Invalid, format_args!("{text}, {why}"));
@@ -124,11 +111,11 @@ impl Maelstrom {
     }
 }
 
-fn answer(call: &Call, body: &Value) -> Result<Answer, String> {
-    let (kind, operation) = (body["type"].as_str().unwrap_or_default(), call.operation());
+fn answer(call: &Call, body: &Body<'_>) -> Result<Answer, String> {
+    let operation = call.operation();
     let expected = operation.map_or("", |operation| operation.message_type());
     let reply = operation.and_then(|operation| operation.reply.as_ref());
-    Ok(match body["code"].as_i64().filter(|_| kind == "error") {
+    Ok(match body.get("code").filter(|_| body.kind() == "error") {
         Some(KEY_DOES_NOT_EXIST | PRECONDITION_FAILED) if call.is_cas() => Answer::Mismatch(None),
         Some(KEY_DOES_NOT_EXIST) if call.is_read() || call.op.f == "delete" => {
             Answer::Done(Datum::Nil)
@@ -137,17 +124,14 @@ fn answer(call: &Call, body: &Value) -> Result<Answer, String> {
         Some(KEY_DOES_NOT_EXIST | PRECONDITION_FAILED) => Answer::Unknown,
         Some(code) if is_definite(code) => Answer::Failed,
         Some(_) => Answer::Unknown,
-        None if kind.strip_suffix("_ok") != Some(expected) => {
+        None if !body.is_ok_of(expected) => {
             return Err(format!(
                 "its type is neither `{expected}_ok`, nor `error` with a `code`"
             ));
         }
         None if call.returns_value() => {
             let field = reply.map_or("value", |reply| reply.field);
-            let value = body
-                .get(field)
-                .or(body.get("value"))
-                .and_then(|it| Datum::from_json(&it.to_string()));
+            let value = body.datum(field).or_else(|| body.datum("value"));
             Answer::Done(value.ok_or_else(|| format!("it has no `{field}`"))?)
         }
         None => Answer::Done(Datum::Nil),

@@ -13,6 +13,7 @@ use netsplit_testbed::random::{Key, Purpose, Stream};
 use netsplit_testbed::world::latency::Latency;
 use netsplit_workloads::{Keys, Operation, Workload};
 
+use super::body;
 use super::consumer::{COMMIT, Consumer, highest_offsets};
 use super::exchange::{self, Request, Response};
 use super::final_reads::FinalReads;
@@ -139,7 +140,7 @@ impl Client {
             None => request.fields(open.operation),
         };
         self.msg_id += 1;
-        let body = exchange::body(open.kind(), &fields, self.msg_id);
+        let body = body::request(open.kind(), &fields, self.msg_id);
         let message = session.message(self.name, Address::Node(request.node), &body);
         session.requests_in_flight.insert(message.id);
         out.send(node_id(request.node), message);
@@ -197,7 +198,7 @@ impl Client {
         if body.kind() == "error" {
             let code = body.get("code").unwrap_or(-1);
             let outcome = exchange::outcome_of_error(op, open.operation.kind, code);
-            let error = exchange::error(code, body.get("text").unwrap_or_default());
+            let error = body::error(code, body.get("text").unwrap_or_default());
             self.note_error(session, &format_args!("{from} answered {reply}"), error);
             return self.on_outcome(session, outcome, out);
         }

@@ -8,9 +8,8 @@ use netsplit::{OpKind, Outcome};
 use netsplit_histories::{Datum, Op};
 use netsplit_workloads::{Operation, Seen};
 
+use super::body::{Body, KEY_DOES_NOT_EXIST, PRECONDITION_FAILED, is_definite};
 use super::consumer::Offsets;
-use super::message::Body;
-use crate::clients::maelstrom::{KEY_DOES_NOT_EXIST, PRECONDITION_FAILED, is_definite};
 use crate::text::{joined, printable};
 
 /// The most characters of a result that a trace shows.
@@ -67,17 +66,6 @@ pub(super) fn offsets_field(offsets: &Offsets) -> (&'static str, Datum) {
     ("offsets", Datum::Map(entries.collect()))
 }
 
-/// The body of a request.
-pub(super) fn body(kind: &str, fields: &[(&str, Datum)], msg_id: u64) -> String {
-    let fields = fields
-        .iter()
-        .map(|(name, it)| format!(",\"{name}\":{}", it.json()));
-    format!(
-        r#"{{"type":"{kind}"{},"msg_id":{msg_id}}}"#,
-        joined(fields, "")
-    )
-}
-
 /// The outcome of an operation that got an error as its reply.
 pub(super) fn outcome_of_error(op: &Op, kind: OpKind, code: i64) -> Outcome<Response> {
     let reads_key = kind == OpKind::Read && op.key.is_some();
@@ -89,28 +77,9 @@ pub(super) fn outcome_of_error(op: &Op, kind: OpKind, code: i64) -> Outcome<Resp
     }
 }
 
-/// The `:error` of such an operation.
-pub(super) fn error(code: i64, text: String) -> Datum {
-    let name = match code {
-        0 => "timeout",
-        1 => "node-not-found",
-        10 => "not-supported",
-        11 => "temporarily-unavailable",
-        12 => "malformed-request",
-        13 => "crash",
-        14 => "abort",
-        20 => "key-does-not-exist",
-        21 => "key-already-exists",
-        22 => "precondition-failed",
-        30 => "txn-conflict",
-        _ => "unknown",
-    };
-    [Datum::Keyword(name), Datum::Text(text)].into()
-}
-
 /// Checks that a body is the reply to a request of the type `kind`, and has no other field than this one.
 pub(super) fn check_form(body: &Body<'_>, kind: &str, field: Option<&str>) -> Result<(), String> {
-    if body.kind().strip_suffix("_ok") != Some(kind) {
+    if !body.is_ok_of(kind) {
         return Err(format!("the `type` \"{kind}_ok\" or \"error\""));
     }
     if body.text("msg_id").is_some() && body.get::<i128>("msg_id").is_none() {
@@ -134,8 +103,8 @@ pub(super) fn result(operation: &Operation, op: &Op, body: &Body<'_>) -> Result<
     let Some(reply) = operation.reply else {
         return Ok(Response::Done);
     };
-    let found = body.text(reply.field).and_then(Datum::from_json);
-    let result = found
+    let result = body
+        .datum(reply.field)
         .and_then(|found| (reply.read)(op, found))
         .map(Response::Found);
     result.ok_or_else(|| format!("`{}` with {}", reply.field, reply.expected))

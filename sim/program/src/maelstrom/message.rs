@@ -1,7 +1,6 @@
 //! Maelstrom's messages: one JSON object a line, with `src`, `dest` and `body`.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::Range;
 use std::sync::Arc;
@@ -12,6 +11,7 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::value::RawValue;
 
+use super::body::Body;
 use super::services::Service;
 use crate::text::printable;
 
@@ -173,34 +173,6 @@ impl Kinds for Message {
             (Address::Client(_), _) => 0,
             _ => 2,
         }
-    }
-}
-
-/// The fields of a body. Their values stay text until their type is known, so that large numbers keep their digits.
-pub(crate) struct Body<'a>(BTreeMap<String, &'a RawValue>);
-
-impl<'a> Body<'a> {
-    pub(crate) fn of(object: &'a str) -> Body<'a> {
-        Body(serde_json::from_str(object).unwrap_or_default())
-    }
-
-    pub(crate) fn keys(&self) -> impl Iterator<Item = &str> {
-        self.0.keys().map(String::as_str)
-    }
-
-    /// The JSON text of a field.
-    pub(crate) fn text(&self, key: &str) -> Option<&'a str> {
-        self.0.get(key).map(|value| value.get())
-    }
-
-    /// The value of a field, if it has this type.
-    pub(crate) fn get<T: Deserialize<'a>>(&self, key: &str) -> Option<T> {
-        serde_json::from_str(self.text(key)?).ok()
-    }
-
-    /// Its `type`; empty if it has none.
-    pub(crate) fn kind(&self) -> String {
-        self.get("type").unwrap_or_default()
     }
 }
 

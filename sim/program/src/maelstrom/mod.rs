@@ -3,14 +3,15 @@
 //! | module | holds |
 //! |---|---|
 //! | `options`, `topology` | what a scenario chooses |
-//! | `message`, `exchange` | the protocol |
-//! | `server`, `services` | a program as a process, and the stores that it may use |
+//! | `message`, `body`, `exchange` | the protocol |
+//! | `server`, `services` | the transport of a guest that `host/` runs, and the stores that it may use |
 //! | `client`, `consumer`, `final_reads` | the clients |
 //! | `session` | what the processes of a run share |
 //! | `invariants`, `checks`, `record` | verdicts, and what is kept of a run |
 //! | `mode`, `scenario`, `sweep`, `any_mode` | the mode; reading, running and generating its scenarios |
 
 pub(crate) mod any_mode;
+pub(crate) mod body;
 pub(crate) mod checks;
 mod client;
 mod consumer;

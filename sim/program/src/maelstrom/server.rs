@@ -129,7 +129,7 @@ impl Server {
         let (body, kind, node) = (reply.body(), setup.kind, self.me);
         if body.get("in_reply_to") != Some(1) {
             setup.stray = Some(reply.clone());
-        } else if body.kind().strip_suffix("_ok") != Some(kind) {
+        } else if !body.is_ok_of(kind) {
             let what = counterexample!(
                 WrongAnswer,
                 [node],

@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, VecDeque};
 
 use netsplit_testbed::random::Draw;
 
-use super::message::{Address, Body, canonical};
+use super::body::Body;
+use super::message::{Address, canonical};
 
 /// Number of states of `seq-kv` that a request can see.
 const STATES: usize = 32;
