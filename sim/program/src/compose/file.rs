@@ -86,7 +86,7 @@ pub(super) fn text_of(value: &Value) -> Option<String> {
 }
 
 /// A list such as `[A=1, B]` as a mapping.
-fn as_mapping(value: Value) -> Value {
+pub(super) fn as_mapping(value: Value) -> Value {
     let Value::Sequence(items) = value else {
         return value;
     };

@@ -1,14 +1,14 @@
 //! The keys of a service. Each is simulated, passed over, or refused.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use docker_compose_types as spec;
 use netsplit_testbed::scenario::ScenarioError;
 use serde::de::DeserializeOwned;
 use serde_norway::Value;
 
 use super::budget::size_of_value;
-use super::file::{File, read_variables, text_of};
+use super::file::{File, as_mapping, read_variables, text_of};
 use super::inputs::InputKind;
 use crate::container::health::{HealthSettings, nanoseconds};
 use crate::container::service::{Condition, Mount, Restart, Service, signal_number};
@@ -20,6 +20,17 @@ const PASSED_OVER: &str = "annotations attach blkio_config cap_add cap_drop cgro
     label_file labels logging mac_address mem_limit mem_reservation mem_swappiness memswap_limit oom_kill_disable oom_score_adj pids_limit \
     platform ports privileged pull_policy read_only runtime security_opt shm_size stdin_open stop_grace_period storage_opt sysctls \
     tty ulimits userns_mode";
+
+/// The keys of a volume in its long form.
+const VOLUME_KEYS: [&str; 7] = [
+    "type",
+    "source",
+    "target",
+    "read_only",
+    "bind",
+    "volume",
+    "tmpfs",
+];
 
 const MOST_REPLICAS: u32 = 250;
 const MOST_MOUNTS: usize = 256;
@@ -210,23 +221,19 @@ impl Reader<'_> {
     }
 
     fn read_environment(&self, service: &mut Service) -> Result<(), ScenarioError> {
-        let pairs: Vec<(String, Option<String>)> =
-            match self.typed(self.value, "write a list of NAME=value, or a mapping")? {
-                spec::Environment::KvPair(pairs) => pairs
-                    .into_iter()
-                    .map(|(name, value)| (name, value.map(|value| value.to_string())))
-                    .collect(),
-                spec::Environment::List(lines) => {
-                    let pair = |line: &String| {
-                        line.split_once('=')
-                            .map_or((line.clone(), None), |(name, value)| {
-                                (name.into(), Some(value.into()))
-                            })
-                    };
-                    lines.iter().map(pair).collect()
-                }
-            };
+        let invalid = || self.invalid("write a list of NAME=value, or a mapping");
+        let Value::Mapping(pairs) = as_mapping(self.value.clone()) else {
+            return Err(invalid());
+        };
+        if self.value.is_sequence() && !listed(self.value).iter().all(Value::is_string) {
+            return Err(invalid());
+        }
         for (name, value) in pairs {
+            let name = text_of(&name).ok_or_else(invalid)?;
+            let value = match value {
+                Value::Null => None,
+                value => Some(text_of(&value).ok_or_else(invalid)?),
+            };
             let value = value.or_else(|| self.file.variable(&name));
             self.file.spend(value.as_ref().map_or(0, String::len))?;
             self.file
@@ -309,6 +316,32 @@ impl Reader<'_> {
         Ok(())
     }
 
+    /// The source and the target of an item of `volumes`, and whether the source is a path.
+    fn volume(&self, item: &Value) -> Result<(Option<String>, PathBuf, bool), ScenarioError> {
+        if let Some(text) = item.as_str() {
+            return Ok(match Vec::from_iter(text.split(':'))[..] {
+                [source, target, ..] => (
+                    Some(source.to_owned()),
+                    target.into(),
+                    source.starts_with(['.', '/', '~']),
+                ),
+                _ => (None, text.into(), false),
+            });
+        }
+        let help = "write SOURCE:TARGET, or a mapping with `type` and `target`";
+        let keys: BTreeMap<String, Value> = self.typed(item, help)?;
+        if let Some(key) = keys.keys().find(|key| !VOLUME_KEYS.contains(&key.as_str())) {
+            let known = VOLUME_KEYS.join(", ");
+            return Err(self.invalid(format!("remove `{key}`: a volume has the keys {known}")));
+        }
+        self.typed::<Option<bool>>(&item["read_only"], "write true or false as `read_only`")?;
+        Ok((
+            self.typed(&item["source"], help)?,
+            self.typed(&item["target"], help)?,
+            self.typed::<String>(&item["type"], help)? == "bind",
+        ))
+    }
+
     fn mount(&self, item: &Value) -> Result<Mount, ScenarioError> {
         let (source, target, is_file) = match self.path[2] {
             "tmpfs" => (
@@ -320,22 +353,7 @@ impl Reader<'_> {
                     .into(),
                 false,
             ),
-            "volumes" => match self.typed(
-                item,
-                "write SOURCE:TARGET, or a mapping with `type` and `target`",
-            )? {
-                spec::Volumes::Advanced(volume) => {
-                    (volume.source, volume.target.into(), volume._type == "bind")
-                }
-                spec::Volumes::Simple(text) => match Vec::from_iter(text.split(':'))[..] {
-                    [source, target, ..] => (
-                        Some(source.to_owned()),
-                        target.into(),
-                        source.starts_with(['.', '/', '~']),
-                    ),
-                    _ => (None, text.into(), false),
-                },
-            },
+            "volumes" => self.volume(item)?,
             kind => {
                 let name = self.text(item.get("source").unwrap_or(item))?;
                 let file = self.file.top[kind][&name]["file"].as_str();
@@ -381,38 +399,37 @@ impl Reader<'_> {
 
     fn dependencies(&self) -> Result<Vec<(String, Condition)>, ScenarioError> {
         let help = "write a list of services, or for each a `condition`: service_started, service_healthy or service_completed_successfully";
-        let all = match self.typed(self.value, help)? {
-            spec::DependsOnOptions::Simple(names) => {
-                return Ok(names
-                    .into_iter()
-                    .map(|name| (name, Condition::Started))
-                    .collect());
-            }
-            spec::DependsOnOptions::Conditional(all) => all,
+        if self.value.is_sequence() {
+            let names: Vec<String> = self.typed(self.value, help)?;
+            return Ok(Vec::from_iter(
+                names.into_iter().map(|name| (name, Condition::Started)),
+            ));
+        }
+        let read = |(name, awaited): (&Value, &Value)| {
+            let condition = match awaited["condition"].as_str() {
+                Some("service_started") => Condition::Started,
+                Some("service_healthy") => Condition::Healthy,
+                Some("service_completed_successfully") => Condition::Completed,
+                _ => return Err(self.invalid(help)),
+            };
+            Ok((self.typed(name, help)?, condition))
         };
-        let read = |(name, awaited): (String, spec::DependsCondition)| match &*awaited.condition {
-            "service_started" => Ok((name, Condition::Started)),
-            "service_healthy" => Ok((name, Condition::Healthy)),
-            "service_completed_successfully" => Ok((name, Condition::Completed)),
-            _ => Err(self.invalid(help)),
-        };
-        all.into_iter().map(read).collect()
+        let all = self.value.as_mapping().ok_or_else(|| self.invalid(help))?;
+        all.iter().map(read).collect()
     }
 
     fn health(&self) -> Result<Option<Vec<String>>, ScenarioError> {
         if self.value["disable"] == true {
             return Ok(Some(Vec::new()));
         }
-        let test = self.value.get("test").map(|test| {
-            self.typed(
+        let test = self.value.get("test").map(|test| match test.as_str() {
+            Some(line) => Ok(vec!["CMD-SHELL".to_owned(), line.to_owned()]),
+            None => self.typed(
                 test,
                 "write its `test` as a string, or as a list of strings",
-            )
+            ),
         });
-        Ok(test.transpose()?.map(|test| match test {
-            spec::HealthcheckTest::Single(line) => vec!["CMD-SHELL".to_owned(), line],
-            spec::HealthcheckTest::Multiple(words) => words,
-        }))
+        test.transpose()
     }
 
     fn health_settings(&self) -> Result<HealthSettings, ScenarioError> {

@@ -62,6 +62,30 @@ fn what_cannot_be_simulated_is_refused_by_its_key_and_line() {
             "invalid value of `services.b.depends_on`",
         ),
         (
+            "depends_on: {a: {condition: ready}}",
+            "invalid value of `services.b.depends_on`",
+        ),
+        (
+            "volumes: [{type: volume, target: /t, readonly: true}]",
+            "invalid value of `services.b.volumes`",
+        ),
+        (
+            "volumes: [{type: volume, source: own}]",
+            "invalid value of `services.b.volumes`",
+        ),
+        (
+            "environment: [A: 1]",
+            "invalid value of `services.b.environment`",
+        ),
+        (
+            "environment: {A: [1]}",
+            "invalid value of `services.b.environment`",
+        ),
+        (
+            "healthcheck: {test: {CMD: x}}",
+            "invalid value of `services.b.healthcheck`",
+        ),
+        (
             "user: ${NETSPLIT_UNSET:?}",
             "invalid value of `services.b.user`",
         ),
@@ -142,7 +166,7 @@ fn inputs_name_what_has_changed_and_nothing_else() {
 #[test]
 fn mounts_in_memory_and_those_of_two_nodes_are_known() {
     let text = "volumes: {fast: {driver_opts: {type: tmpfs}}}\nservices:\n  \
-        a: {image: x, tmpfs: ['/run:size=1m'], volumes: [{type: tmpfs, target: /t}, 'fast:/f', /v, './s:/s', './own:/own']}\n  \
+        a: {image: x, tmpfs: ['/run:size=1m'], volumes: [{type: tmpfs, target: /t, tmpfs: {size: 1m}}, 'fast:/f', /v, './s:/s', './own:/own']}\n  \
         b: {image: x, volumes: ['./s/part:/p', './r:/r:ro']}\n  c: {image: x, scale: 2, volumes: ['./r:/r']}";
     let project = read(text).unwrap();
     assert_eq!(
