@@ -11,6 +11,7 @@ use minijinja::machinery::{Instruction, get_compiled_template};
 use minijinja::value::{Enumerator, Object, ValueKind};
 use minijinja::{Environment, Error, ErrorKind, UndefinedBehavior, Value};
 use netsplit::NodeId;
+use netsplit_format::source::shell_words;
 use netsplit_testbed::scenario::Name;
 
 use crate::text::joined;
@@ -232,12 +233,8 @@ pub(crate) fn fill(template: &str, variables: &Variables) -> Result<String, Stri
 pub(crate) fn render_words(command: &Words, variables: &Variables) -> Result<Vec<String>, String> {
     match command {
         Words::List(words) => words.iter().map(|it| render(it, variables)).collect(),
-        Words::Text(text) => split(&render(text, variables)?),
+        Words::Text(text) => Ok(shell_words(&render(text, variables)?)?),
     }
-}
-
-pub(crate) fn split(line: &str) -> Result<Vec<String>, String> {
-    shlex::split(line).ok_or_else(|| "a quote is not closed".to_owned())
 }
 
 /// Checks an expression. The variables stand for any response, so only errors count that no value can cause.

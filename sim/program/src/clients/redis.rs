@@ -4,6 +4,7 @@ use std::fmt;
 
 use minijinja::Value;
 use netsplit::NodeId;
+use netsplit_format::source::shell_words;
 use netsplit_histories::Op;
 use netsplit_testbed::scenario::ScenarioError;
 
@@ -12,7 +13,7 @@ use super::streams::Streams;
 use super::table::{Key, Kind, Table};
 use super::tcp::locate;
 use super::{Answer, Call, Client, Input, Io, Protocol, Tcp, steps};
-use crate::templates::{Variables, fixed, split};
+use crate::templates::{Variables, fixed};
 use crate::text::{joined, printable};
 
 const DEEPEST_LIST: usize = 16;
@@ -327,7 +328,7 @@ impl fmt::Display for Reply {
 fn encode(lines: &str) -> Result<(Vec<u8>, Vec<Command>), String> {
     let (mut text, mut commands) = (String::new(), Vec::new());
     for line in lines.lines() {
-        let words = split(line)?;
+        let words = shell_words(line)?;
         if !words.is_empty() {
             commands.push(Command::of(&words));
             text += &format!("*{}\r\n", words.len());
@@ -396,7 +397,7 @@ fn parse_all(bytes: &[u8], most: usize) -> Result<(Vec<Reply>, usize), String> {
 
 #[cfg(test)]
 mod tests {
-    use netsplit_histories::Datum::{self, Int, Nil};
+use netsplit_histories::Datum::{self, Int, Nil};
 
     use super::*;
     use crate::clients::requests::Request;

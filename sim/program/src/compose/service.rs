@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
+use netsplit_format::source::shell_words;
 use netsplit_testbed::scenario::ScenarioError;
 use serde::de::DeserializeOwned;
 use serde_norway::Value;
@@ -12,7 +13,6 @@ use super::file::{File, as_mapping, read_variables, text_of};
 use super::inputs::InputKind;
 use crate::container::health::{HealthSettings, nanoseconds};
 use crate::container::service::{Condition, Mount, Restart, Service, signal_number};
-use crate::templates::split;
 
 /// The keys that have no meaning here: they are about the host, its resources or its protection.
 const PASSED_OVER: &str = "annotations attach blkio_config cap_add cap_drop cgroup cgroup_parent cpu_count cpu_percent cpu_period \
@@ -190,7 +190,8 @@ impl Reader<'_> {
         match self.value {
             // A shell would end the command at a `#`, and Compose does not.
             Value::String(line) => {
-                let words = split(&line.replace('#', "\0")).map_err(|why| self.invalid(why))?;
+                let words =
+                    shell_words(&line.replace('#', "\0")).map_err(|why| self.invalid(why))?;
                 Ok(words.iter().map(|word| word.replace('\0', "#")).collect())
             }
             list => listed(list).iter().map(|word| self.text(word)).collect(),
