@@ -397,7 +397,7 @@ fn parse_all(bytes: &[u8], most: usize) -> Result<(Vec<Reply>, usize), String> {
 
 #[cfg(test)]
 mod tests {
-use netsplit_histories::Datum::{self, Int, Nil};
+    use netsplit_histories::Datum::{self, Int, Nil};
 
     use super::*;
     use crate::clients::requests::Request;
