@@ -1,7 +1,6 @@
 //! Maelstrom's messages: one JSON object a line, with `src`, `dest` and `body`.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::Range;
 use std::sync::Arc;
@@ -12,6 +11,7 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::value::RawValue;
 
+use super::body::Body;
 use super::services::Service;
 use crate::text::printable;
 
@@ -131,8 +131,8 @@ impl Message {
         }
     }
 
-    pub(crate) fn line(&self) -> &[u8] {
-        self.line.as_bytes()
+    pub(crate) fn line(&self) -> Arc<str> {
+        self.line.clone()
     }
 
     pub(crate) fn body_text(&self) -> &str {
@@ -176,34 +176,6 @@ impl Kinds for Message {
     }
 }
 
-/// The fields of a body. Their values stay text until their type is known, so that large numbers keep their digits.
-pub(crate) struct Body<'a>(BTreeMap<String, &'a RawValue>);
-
-impl<'a> Body<'a> {
-    pub(crate) fn of(object: &'a str) -> Body<'a> {
-        Body(serde_json::from_str(object).unwrap_or_default())
-    }
-
-    pub(crate) fn keys(&self) -> impl Iterator<Item = &str> {
-        self.0.keys().map(String::as_str)
-    }
-
-    /// The JSON text of a field.
-    pub(crate) fn text(&self, key: &str) -> Option<&'a str> {
-        self.0.get(key).map(|value| value.get())
-    }
-
-    /// The value of a field, if it has this type.
-    pub(crate) fn get<T: Deserialize<'a>>(&self, key: &str) -> Option<T> {
-        serde_json::from_str(self.text(key)?).ok()
-    }
-
-    /// Its `type`; empty if it has none.
-    pub(crate) fn kind(&self) -> String {
-        self.get("type").unwrap_or_default()
-    }
-}
-
 /// One text for all ways to write a JSON value: without spaces, with plain escapes and with sorted keys.
 pub(crate) fn canonical(json: &str) -> String {
     Datum::from_json(json).map_or_else(|| json.to_owned(), |it| it.json())
@@ -222,7 +194,7 @@ mod tests {
         let message =
             read(r#" {"body": {"n": 1e400, "type": "x"}, "id": null, "dest": "n0", "src": "c2"}"#);
         assert_eq!(
-            str::from_utf8(message.unwrap().line()).unwrap(),
+            &*message.unwrap().line(),
             "{\"id\":7,\"src\":\"c2\",\"dest\":\"n0\",\"body\":{\"n\": 1e400, \"type\": \"x\"}}\n"
         );
     }
