@@ -9,7 +9,7 @@ use std::time::Instant;
 use netsplit::small_world::{Bounds, Often, SmallWorld};
 use netsplit_raft::RaftModel;
 use netsplit_sibling_quorum::{Rules, SiblingQuorumModel};
-use netsplit_testbed::model_check::{SearchLimits, SearchResult, explore};
+use netsplit_sim::small_world::{SearchLimits, SearchResult, explore};
 
 /// Limit of states. A state takes up to 300 bytes, and is reached three times or more in the largest models: this stays below
 /// 8 GiB.

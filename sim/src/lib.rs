@@ -325,7 +325,7 @@ pub mod performance {
 /// The model checker: it visits every state of a [`SmallWorld`].
 pub mod small_world {
     pub use netsplit_interface::small_world::{Bounds, Next, Often, Question, Record, SmallWorld};
-    pub use netsplit_testbed::model_check::{
+    pub use netsplit_model_check::{
         Action, SearchLimits, SearchResult, Trace, explore, explore_with_bug,
     };
 }

@@ -115,6 +115,8 @@ fn protocols_use_no_floats() {
 fn testbed_names_no_mode() {
     let folders = [
         "sim/testbed/src",
+        "sim/model_check/src",
+        "sim/escapes/src",
         "sim/format/src",
         "sim/checkers/src",
         "sim/search/src",

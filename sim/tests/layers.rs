@@ -8,8 +8,10 @@ use crate::architecture::code;
 const TESTBED: &str = "sim/testbed/src/";
 
 /// The code that runs scenarios, whatever their mode.
-const ENGINE: [&str; 5] = [
+const ENGINE: [&str; 7] = [
     TESTBED,
+    "sim/model_check/src",
+    "sim/escapes/src",
     "sim/checkers/src",
     "sim/search/src",
     "sim/report/src",
@@ -17,10 +19,10 @@ const ENGINE: [&str; 5] = [
 ];
 
 /// Folders of the packages in `sim/`, from the bottom up.
-const PACKAGES: &str = "format raw supervisor checkers histories workloads testbed program search report cli async test tokio madsim .";
+const PACKAGES: &str = "format raw supervisor checkers histories workloads testbed model_check escapes program search report cli async test tokio madsim .";
 
 /// Modules of the testbed, from the bottom up.
-const LAYERS: &str = "debug_text name random panics journal load faults setup world performance scenario quality generate model_check run modes";
+const LAYERS: &str = "debug_text name random panics journal load faults setup world performance scenario quality generate run modes";
 
 /// Lines of code below some paths, each with its file.
 fn lines(paths: &[&str]) -> Vec<(String, String)> {
@@ -60,20 +62,24 @@ fn packages_use_only_lower_ones() {
         for needed in dependencies(folder) {
             let own = needed
                 .strip_prefix("netsplit-")
-                .filter(|name| *name != "interface");
-            let is_lower = own.is_none_or(|name| packages[..place].contains(&name));
+                .filter(|name| *name != "interface")
+                .map(|name| name.replace('-', "_"));
+            let is_lower = own.is_none_or(|name| packages[..place].contains(&name.as_str()));
             assert!(is_lower, "sim/{folder} needs {needed}");
         }
     }
 }
 
 #[test]
-fn only_the_command_line_needs_clap() {
-    for folder in PACKAGES.split(' ').filter(|folder| *folder != "cli") {
-        assert!(
-            !dependencies(folder).contains(&"clap".to_owned()),
-            "sim/{folder}"
-        );
+fn each_heavy_dependency_is_needed_by_one_package() {
+    for (heavy, owner) in [
+        ("clap", "cli"),
+        ("backtrace", "escapes"),
+        ("object", "escapes"),
+    ] {
+        let needs = |folder: &&str| dependencies(folder).iter().any(|name| name == heavy);
+        let users = Vec::from_iter(PACKAGES.split(' ').filter(needs));
+        assert_eq!(users, [owner], "{heavy}");
     }
 }
 

@@ -54,7 +54,7 @@ use netsplit_testbed::scenario::{Source, scenario_seeds};
 use self::exit_code::{INVALID, SUCCESS};
 use self::files::{file, try_reports};
 pub use self::in_test::{TestHost, run_in_test};
-use netsplit_report::escapes;
+use netsplit_escapes as escapes;
 use netsplit_report::output::stdout::{self, print};
 use netsplit_report::output::{create, lock, replaced, try_folder, try_target, write, wrong};
 use netsplit_report::terminal::for_log;

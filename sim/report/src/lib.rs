@@ -7,8 +7,6 @@ pub mod chart;
 pub mod ci;
 pub mod convictions;
 pub mod editor_schema;
-pub mod escapes;
-pub mod fresh_thread;
 pub mod history;
 mod key_filter;
 pub mod list;

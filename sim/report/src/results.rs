@@ -9,13 +9,13 @@ use std::path::Path;
 
 use netsplit::Span;
 use netsplit_testbed::run::{Run, Runnable, Summary, Verdict, percentile};
+use netsplit_testbed::world::runtime::on_fresh_thread;
 use rustc_hash::FxHasher;
 use toml::{Table, Value};
 
 use super::markdown;
 use super::trace::{self, Entry, TraceFilter};
 use super::verdict::title;
-use crate::fresh_thread::on_fresh_thread;
 
 /// Command that makes the pages.
 pub const COMMAND: &str = "cargo run --release -- run scenarios --report-dir reports/results";

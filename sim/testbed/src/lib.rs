@@ -7,7 +7,7 @@
 //! must succeed. The checkers get the history that clients saw and the log of faults, and nothing from
 //! inside the processes. [`run`] sums up the results.
 //!
-//! Runs are samples; [`model_check`] visits every state of a system that is small enough.
+//! Runs are samples; the package `netsplit-model-check` visits every state of a system that is small enough.
 
 mod debug_text;
 pub mod faults;
@@ -17,7 +17,6 @@ pub mod journal;
 #[path = "../../checkers/src/kv_mode.rs"]
 mod kv_mode;
 pub mod load;
-pub mod model_check;
 pub mod modes;
 mod name;
 pub mod panics;

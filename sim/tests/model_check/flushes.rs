@@ -8,7 +8,7 @@ use netsplit::{
     Cluster, Config, Damage, Guarantee, Incarnation, Input, Mode, Never, NodeClass, NodeId, Now,
     Operation, Outbox, Process, Protocol, Span,
 };
-use netsplit_testbed::model_check::{SearchLimits, explore};
+use netsplit_sim::small_world::{SearchLimits, explore};
 use serde::{Deserialize, Serialize};
 
 use super::sender::{Message, numbers};

@@ -11,7 +11,7 @@ mod unreduced;
 
 use netsplit::NodeId;
 use netsplit::small_world::{Bounds, Often};
-use netsplit_testbed::model_check::{SearchLimits, SearchResult, explore, explore_with_bug};
+use netsplit_sim::small_world::{SearchLimits, SearchResult, explore, explore_with_bug};
 use sender::{Numbers, numbers};
 
 /// More states than any of these models has.

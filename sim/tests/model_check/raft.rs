@@ -6,7 +6,7 @@ use hashbrown::HashSet;
 use netsplit::small_world::{Bounds, Next, Often, Question, SmallWorld};
 use netsplit::{Cluster, Config, InvariantViolation, NodeId};
 use netsplit_raft::{Message, Raft, RaftInvariants, RaftModel, Record, Server, Timer};
-use netsplit_testbed::model_check::{SearchLimits, SearchResult, explore, explore_with_bug};
+use netsplit_sim::small_world::{SearchLimits, SearchResult, explore, explore_with_bug};
 
 use rustc_hash::FxBuildHasher;
 

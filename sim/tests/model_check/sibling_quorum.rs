@@ -11,7 +11,7 @@ use netsplit_sibling_quorum::options::TruncateLog;
 use netsplit_sibling_quorum::{
     Message, Record, Rules, Server, SiblingQuorum, SiblingQuorumModel, Timer,
 };
-use netsplit_testbed::model_check::explore;
+use netsplit_sim::small_world::explore;
 use rustc_hash::FxBuildHasher;
 
 use super::unreduced::forward_to_world;

@@ -9,9 +9,9 @@ use netsplit::SortedSet;
 use netsplit_testbed::modes;
 use netsplit_testbed::run::Runnable;
 use netsplit_testbed::scenario::Source;
+use netsplit_testbed::world::runtime::on_fresh_thread;
 
 use super::{Testbed, print, write, wrong};
-use netsplit_report::fresh_thread::on_fresh_thread;
 use netsplit_report::output::move_to;
 use netsplit_report::trace::{self, TraceFilter};
 use netsplit_report::{timeline, verdict};

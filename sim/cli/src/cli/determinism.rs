@@ -9,11 +9,10 @@ use std::{io, thread};
 
 use netsplit_report::output::lock;
 use netsplit_testbed::run::{Run, Runnable};
-use netsplit_testbed::world::runtime::Backend;
+use netsplit_testbed::world::runtime::{Backend, on_fresh_thread};
 
 use super::escapes::{self, Found, Guard, Kind};
 use super::{in_test, interrupt};
-use netsplit_report::fresh_thread::on_fresh_thread;
 use netsplit_report::trace::{self, TraceFilter};
 use netsplit_search::{Job, in_order};
 

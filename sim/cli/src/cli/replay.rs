@@ -13,14 +13,13 @@ use netsplit_testbed::modes;
 use netsplit_testbed::run::{Measures, Run, RunOptions, Runnable};
 use netsplit_testbed::scenario::Source;
 use netsplit_testbed::world::probe::{Probe, States};
-use netsplit_testbed::world::runtime::Backend;
+use netsplit_testbed::world::runtime::{Backend, on_fresh_thread};
 
 use self::explain::{ExplainArgs, Failure};
 use self::summary::summary;
 use super::exit_code::code;
 use super::{Testbed, print, threads, write};
 use crate::experiment::table;
-use netsplit_report::fresh_thread::on_fresh_thread;
 use netsplit_report::steps::witness;
 use netsplit_report::tested;
 use netsplit_report::trace::{self, TraceFilter};

@@ -10,7 +10,7 @@ use std::sync::Mutex;
 use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use miette::Report;
-use netsplit_report::escapes::{Guard, Kind};
+use netsplit_escapes::{Guard, Kind};
 use netsplit_testbed::run::{Measures, Run, RunOptions, Runnable, Summary, Verdict};
 use netsplit_testbed::scenario::scenario_seeds;
 use netsplit_testbed::world::runtime::Backend;

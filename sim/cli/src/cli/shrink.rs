@@ -12,12 +12,11 @@ use netsplit_report::output::lock;
 use netsplit_testbed::modes;
 use netsplit_testbed::run::{CONSEQUENCES, Run, Runnable};
 use netsplit_testbed::scenario::Source;
-use netsplit_testbed::world::runtime::Backend;
+use netsplit_testbed::world::runtime::{Backend, on_fresh_thread};
 
 use super::exit_code::{INVALID, SUCCESS, UNKNOWN};
 use super::{Testbed, interrupt, print, threads, write};
 use netsplit_report::counted;
-use netsplit_report::fresh_thread::on_fresh_thread;
 use netsplit_search::shrink::{Failure, Shrinker, USUAL_EVENTS, portable, twin_path};
 
 /// Time for which a run is repeated to check its determinism.

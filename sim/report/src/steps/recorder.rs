@@ -9,10 +9,9 @@ use netsplit_testbed::journal::{
 };
 use netsplit_testbed::run::{Measures, Run, RunOptions, Runnable};
 use netsplit_testbed::world::probe::Probe;
-use netsplit_testbed::world::runtime::Backend;
+use netsplit_testbed::world::runtime::{Backend, on_fresh_thread};
 
 use super::{Bytes, Line, LineKind, Operation, Step, Steps};
-use crate::fresh_thread::on_fresh_thread;
 use crate::trace;
 
 /// The parts of an operation's bytes that are kept: the last ones.

@@ -10,6 +10,7 @@ use std::sync::Once;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::{io, thread};
 
+use netsplit_escapes::{self as escapes, Kind};
 use netsplit_testbed::generate::Overrides;
 use netsplit_testbed::modes::AnyMode;
 use netsplit_testbed::run::tested::Scope;
@@ -20,7 +21,6 @@ use netsplit_testbed::world::runtime::Backend;
 
 use super::evidence::{Contribution, Evidence};
 use super::place::{self, Place, Stopwatch};
-use crate::escapes::{self, Kind};
 use crate::steps::brief::Brief;
 use crate::terminal::for_log;
 use crate::trace::{self, TraceFilter};

@@ -16,7 +16,7 @@ mod size;
 use netsplit::{Time, Violation};
 use netsplit_testbed::run::{Measures, Run, RunOptions, Runnable, Verdict};
 use netsplit_testbed::world::FaultRecord;
-use netsplit_testbed::world::runtime::Backend;
+use netsplit_testbed::world::runtime::{Backend, on_fresh_thread};
 use serde::Serialize;
 
 use self::events::Recording;
@@ -24,7 +24,6 @@ use self::explanation::Explanation;
 use self::plots::Plots;
 use self::size::{Subject, micros};
 use super::{TimeRange, steps, tested, verdict};
-use crate::fresh_thread::on_fresh_thread;
 use netsplit_search::moment::Curve;
 
 const PAGE: &str = include_str!("page.html");

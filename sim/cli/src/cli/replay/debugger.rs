@@ -11,11 +11,10 @@ use miette::Report;
 use netsplit_format::source::shell_words;
 use netsplit_testbed::journal::{Observation, Observed};
 use netsplit_testbed::run::{Run, Runnable};
-use netsplit_testbed::world::runtime::Backend;
+use netsplit_testbed::world::runtime::{Backend, on_fresh_thread};
 
 use crate::cli::exit_code::SUCCESS;
 use crate::cli::{in_test, interrupt, print, write};
-use netsplit_report::fresh_thread::on_fresh_thread;
 use netsplit_report::steps::{self, Step, Steps};
 use netsplit_report::trace;
 

@@ -196,6 +196,31 @@ pub fn start<R: Send>(
     result.expect("a thread that has ended has done its work")
 }
 
+/// Runs `work` on a fresh thread, with the [`Listeners`] of this one.
+///
+/// `netsplit run` gives each run a thread of its own. A repetition needs one too, or it has another stack, and finds what an earlier
+/// run has left in the thread-locals of the code under test.
+pub fn on_fresh_thread<R: Send>(work: impl Fn() -> R + Sync) -> R {
+    let mut result = None;
+    spawn_and_join(&mut || result = Some(work()));
+    result.expect("a thread that has ended has done its work")
+}
+
+/// Part of [`on_fresh_thread`] that is compiled once.
+fn spawn_and_join(work: &mut (dyn FnMut() + Send)) {
+    let listeners = Listeners::of_this_thread();
+    let outcome = thread::scope(|scope| {
+        let thread = thread_builder().spawn_scoped(scope, || listeners.during(&mut *work));
+        thread.map(thread::ScopedJoinHandle::join)
+    });
+    match outcome {
+        Ok(Ok(())) => {}
+        Ok(Err(panic)) => std::panic::resume_unwind(panic),
+        // The machine is short of threads, and most runs do not depend on theirs.
+        Err(_) => work(),
+    }
+}
+
 /// Builder of a thread for the code under test. Its stack is as large as that of a main thread on Linux, where `replay` and a service
 /// in production run, unless `RUST_MIN_STACK` sets the size.
 #[expect(

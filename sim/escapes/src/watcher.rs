@@ -11,6 +11,7 @@ use std::sync::{LazyLock, Mutex, PoisonError, mpsc};
 use std::thread::{Builder, JoinHandle};
 use std::{env, ptr};
 
+use netsplit_testbed::world::runtime::on_fresh_thread;
 use nix::libc;
 use nix::sys::ptrace::{self, Options};
 use nix::sys::wait::WaitStatus;
@@ -24,7 +25,6 @@ use super::memory::{Mapping, Memory};
 use super::tracee::{address_of, announce_runs};
 use super::tracer::{self, Policy, Tracer};
 use super::{Found, Kind};
-use crate::fresh_thread::on_fresh_thread;
 
 /// A line to the watcher. It answers each with a line that holds a [`Found`].
 #[derive(Serialize, Deserialize)]

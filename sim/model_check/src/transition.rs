@@ -8,13 +8,13 @@ use netsplit::{
     Bug, Config, Damage, Effect, Incarnation, InjectedBug, Input, InvariantViolation, Invariants,
     Mode, NodeId, Now, Outbox, Process, SmallWorld, StreamIds,
 };
+use netsplit_testbed::panics;
+use netsplit_testbed::random::{Key, Purpose};
 
 use super::flush_ids;
 use super::state::{
     CachedWrite, Interners, Link, ModelEvent, ModelMessage, Node, State, Status, View,
 };
-use crate::panics;
-use crate::random::{Key, Purpose};
 
 /// Number of flushes in a row that a fast disk finishes within a transition. Further ones are actions, and count towards the limit
 /// of the search.
