@@ -54,7 +54,7 @@ mod message;
 mod processes;
 
 use std::fmt::{self, Debug};
-use std::hash::{Hash, Hasher};
+use std::hash::Hash;
 use std::marker::PhantomData;
 use std::ops::RangeInclusive;
 
@@ -247,38 +247,14 @@ impl<P> KvMode<P> {
     }
 }
 
-// Derives would ask the same of `P`.
+// A derive would ask the same of `P`.
 impl<P> Default for KvMode<P> {
     fn default() -> KvMode<P> {
         KvMode::new()
     }
 }
 
-impl<P> Clone for KvMode<P> {
-    fn clone(&self) -> KvMode<P> {
-        *self
-    }
-}
-
-impl<P> Copy for KvMode<P> {}
-
-impl<P> PartialEq for KvMode<P> {
-    fn eq(&self, _: &KvMode<P>) -> bool {
-        true
-    }
-}
-
-impl<P> Eq for KvMode<P> {}
-
-impl<P> Hash for KvMode<P> {
-    fn hash<H: Hasher>(&self, _: &mut H) {}
-}
-
-impl<P> Debug for KvMode<P> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("KvMode")
-    }
-}
+crate::generic_marker!(KvMode);
 
 impl<P: KvProtocol> Protocol for KvMode<P> {
     type Message = KvMessage<P>;

@@ -160,6 +160,39 @@ pub trait Protocol: Copy + Eq + Hash + Debug + Send + Sync + 'static {
     type Options: Clone + Eq + Hash + Debug + Default + Serialize + DeserializeOwned + Send + Sync;
 }
 
+/// Implements what [`Protocol`] requires for a marker type with one type parameter. Derives would require it of the parameter too.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! generic_marker {
+    ($marker:ident) => {
+        impl<T> Copy for $marker<T> {}
+
+        impl<T> Clone for $marker<T> {
+            fn clone(&self) -> Self {
+                *self
+            }
+        }
+
+        impl<T> Eq for $marker<T> {}
+
+        impl<T> PartialEq for $marker<T> {
+            fn eq(&self, _: &Self) -> bool {
+                true
+            }
+        }
+
+        impl<T> ::std::hash::Hash for $marker<T> {
+            fn hash<H: ::std::hash::Hasher>(&self, _: &mut H) {}
+        }
+
+        impl<T> ::std::fmt::Debug for $marker<T> {
+            fn fmt(&self, f: &mut ::std::fmt::Formatter<'_>) -> ::std::fmt::Result {
+                f.write_str(stringify!($marker))
+            }
+        }
+    };
+}
+
 /// Members and options, which every process gets at every start.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Config<P: Protocol> {

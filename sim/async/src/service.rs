@@ -1,7 +1,7 @@
 //! A service of async code as a system under test.
 
-use std::fmt::{self, Debug, Display};
-use std::hash::{Hash, Hasher};
+use std::fmt::{Debug, Display};
+use std::hash::Hash;
 use std::marker::PhantomData;
 use std::ops::RangeInclusive;
 use std::rc::Rc;
@@ -378,31 +378,7 @@ impl<S: Service> Async<S> {
     }
 }
 
-impl<S> Copy for Async<S> {}
-
-impl<S> Clone for Async<S> {
-    fn clone(&self) -> Async<S> {
-        *self
-    }
-}
-
-impl<S> Eq for Async<S> {}
-
-impl<S> PartialEq for Async<S> {
-    fn eq(&self, _: &Async<S>) -> bool {
-        true
-    }
-}
-
-impl<S> Hash for Async<S> {
-    fn hash<H: Hasher>(&self, _: &mut H) {}
-}
-
-impl<S> Debug for Async<S> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Async")
-    }
-}
+netsplit::generic_marker!(Async);
 
 impl<S: Service> Protocol for Async<S> {
     type Message = Message;

@@ -1,6 +1,5 @@
 //! A service as a mode of the command line, all of whose runs execute on madsim.
 
-use std::fmt;
 use std::marker::PhantomData;
 
 use netsplit_testbed::generate::{Overrides, ScenarioGenerator};
@@ -25,11 +24,7 @@ impl<S: Service> Madsim<S> {
     }
 }
 
-impl<S> fmt::Debug for Madsim<S> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Madsim")
-    }
-}
+netsplit::generic_marker!(Madsim);
 
 impl<S: Service> AnyMode for Madsim<S> {
     fn info(&self) -> ModeInfo {

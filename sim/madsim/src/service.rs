@@ -1,7 +1,7 @@
 //! A service as a system under test: what its servers and clients run, and what it guarantees.
 
 use std::fmt::{Debug, Display};
-use std::hash::{Hash, Hasher};
+use std::hash::Hash;
 use std::marker::PhantomData;
 use std::ops::RangeInclusive;
 
@@ -156,31 +156,7 @@ impl<K: KeyValue> Service for K {
 /// Protocol of a service, for the types of its operations and guarantees.
 pub struct Guest<S>(PhantomData<fn() -> S>);
 
-impl<S> Copy for Guest<S> {}
-
-impl<S> Clone for Guest<S> {
-    fn clone(&self) -> Guest<S> {
-        *self
-    }
-}
-
-impl<S> Eq for Guest<S> {}
-
-impl<S> PartialEq for Guest<S> {
-    fn eq(&self, _: &Guest<S>) -> bool {
-        true
-    }
-}
-
-impl<S> Hash for Guest<S> {
-    fn hash<H: Hasher>(&self, _: &mut H) {}
-}
-
-impl<S> Debug for Guest<S> {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("Guest")
-    }
-}
+netsplit::generic_marker!(Guest);
 
 impl<S: Service> Protocol for Guest<S> {
     type Message = Report<S::Response>;
