@@ -2,6 +2,7 @@
 
 use std::fmt::Write as _;
 
+use netsplit::plural::counted;
 use toml::{Table, Value};
 
 use super::{ScenarioError, Source, deserializer};
@@ -23,6 +24,50 @@ pub fn merge(table: &mut Table, changes: Table) {
             (_, value) => drop(table.insert(key, value)),
         }
     }
+}
+
+/// See [`Document::try_set`].
+fn set_below(
+    mut parent: &mut Value,
+    path: &[&str],
+    value: Option<Value>,
+) -> Result<(), (String, String)> {
+    for (depth, name) in path.iter().copied().enumerate() {
+        let (is_last, above) = (depth + 1 == path.len(), || path[..depth].join("."));
+        parent = match parent {
+            Value::Table(table) => {
+                if value.is_none() && (is_last || !table.contains_key(name)) {
+                    table.remove(name);
+                    return Ok(());
+                }
+                let is_list = depth == 0 && ["fault", "step", "load"].contains(&name);
+                table.entry(name).or_insert_with(|| match is_list {
+                    true => Value::Array(Vec::new()),
+                    false => Value::Table(Table::new()),
+                })
+            }
+            Value::Array(items) => {
+                let Some(index) = name.parse().ok().filter(|index| *index < items.len()) else {
+                    let why = format!("`{}` has {}", above(), counted(items.len(), "entry"));
+                    let help = format!("name one by its position, from 0: `{}.0`", above());
+                    return Err((format!("{why}, and `{name}` is none of them"), help));
+                };
+                if is_last && value.is_none() {
+                    items.remove(index);
+                    return Ok(());
+                }
+                &mut items[index]
+            }
+            other => {
+                let why = format!("`{}` is {other}, which has no key `{name}`", above());
+                return Err((why, format!("set `{}` as a whole", above())));
+            }
+        };
+    }
+    if let Some(value) = value.filter(|_| !path.is_empty()) {
+        *parent = value;
+    }
+    Ok(())
 }
 
 impl Document {
@@ -70,19 +115,22 @@ impl Document {
         document
     }
 
-    /// Sets the value at a path of keys, or removes the key. A path that leads through another value than a table changes nothing.
+    /// Sets the value at a path of keys, or removes the key. A path that [`try_set`](Document::try_set) refuses sets nothing.
     pub fn set(&mut self, path: &[&str], value: Option<Value>) {
-        let Some((last, tables)) = path.split_last() else {
-            return;
-        };
-        let table = tables.iter().try_fold(&mut self.0, |table, name| {
-            let below = table.entry(*name).or_insert_with(|| Table::new().into());
-            below.as_table_mut()
-        });
-        match (table, value) {
-            (Some(table), Some(value)) => table.insert((*last).to_owned(), value),
-            (table, _) => table.and_then(|table| table.remove(*last)),
-        };
+        let _ = self.try_set(path, value);
+    }
+
+    /// Sets the value at a path of keys, or removes the key. A number in the path is a position in a list.
+    ///
+    /// # Errors
+    /// What is wrong and what would be right, if the path leads through a plain value or beyond the end of a list.
+    pub fn try_set(&mut self, path: &[&str], value: Option<Value>) -> Result<(), (String, String)> {
+        let mut root = Value::Table(std::mem::take(&mut self.0));
+        let outcome = set_below(&mut root, path, value);
+        if let Value::Table(table) = root {
+            self.0 = table;
+        }
+        outcome
     }
 
     /// The scenario without `expect.violated` and `expect.sometimes`. The other keys of `expect` stay, since they define which

@@ -1,12 +1,11 @@
 //! Change of one key in the text of a scenario. Comments stay, and as far as possible each line keeps its number, since errors and
 //! warnings name lines of the user's file.
 
-use netsplit::plural::counted;
 use netsplit_format::source::key;
 use netsplit_testbed::scenario::document::Document;
 use netsplit_testbed::scenario::{ScenarioError, Source};
+use toml::Value;
 use toml::de::{DeTable, DeValue};
-use toml::{Table, Value};
 
 /// Text of a scenario with a value at a path, or without that key. A number in the path is a position in a list.
 pub(super) fn with(
@@ -23,10 +22,11 @@ pub(super) fn with(
         }
         return Ok(source.text);
     }
-    let mut root = Value::Table(Document::read(source)?.0);
-    set(&mut root, path, 0, value)
+    let mut wanted = Document::read(source)?;
+    let names = Vec::from_iter(path.iter().map(String::as_str));
+    wanted
+        .try_set(&names, value.cloned())
         .map_err(|(why, help)| ScenarioError::new(source, None, why).help(help))?;
-    let wanted = Document(root.as_table().cloned().unwrap_or_default());
     let is_right = |text: &String| {
         Document::read(&Source::new("", text.clone())).is_ok_and(|read| read == wanted)
     };
@@ -36,51 +36,6 @@ pub(super) fn with(
     ];
     let edited = edited.into_iter().flatten().find(is_right);
     Ok(edited.unwrap_or_else(|| wanted.write("")))
-}
-
-/// Sets the rest of a path below `parent`, which is at `path[..depth]`. An error has its help with it.
-fn set(
-    parent: &mut Value,
-    path: &[String],
-    depth: usize,
-    value: Option<&Value>,
-) -> Result<(), (String, String)> {
-    let (name, above) = (&path[depth], path[..depth].join("."));
-    let is_last = depth + 1 == path.len();
-    let child = match parent {
-        Value::Table(table) if value.is_none() && (is_last || !table.contains_key(name)) => {
-            table.remove(name);
-            return Ok(());
-        }
-        Value::Table(table) => {
-            let is_list = depth == 0 && ["fault", "step", "load"].contains(&name.as_str());
-            table.entry(name).or_insert_with(|| match is_list {
-                true => Value::Array(Vec::new()),
-                false => Value::Table(Table::new()),
-            })
-        }
-        Value::Array(items) => {
-            let Some(index) = name.parse().ok().filter(|index| *index < items.len()) else {
-                let why = format!("`{above}` has {}", counted(items.len(), "entry"));
-                let help = format!("name one by its position, from 0: `{above}.0`");
-                return Err((format!("{why}, and `{name}` is none of them"), help));
-            };
-            if is_last && value.is_none() {
-                items.remove(index);
-                return Ok(());
-            }
-            &mut items[index]
-        }
-        other => {
-            let why = format!("`{above}` is {other}, which has no key `{name}`");
-            return Err((why, format!("set `{above}` as a whole")));
-        }
-    };
-    match value {
-        Some(value) if is_last => *child = value.clone(),
-        _ => set(child, path, depth + 1, value)?,
-    }
-    Ok(())
 }
 
 /// The smallest edit that is right for the usual layouts of a file. The caller checks it.
