@@ -11,7 +11,7 @@
 //!    [`bench_profile`]: how scenarios are generated for it, and how it is benchmarked; [`replication`]: how its lag is measured;
 //! 3. [`invariant`]: properties of the processes' state, ready-made for a [`replicated_log`]; [`injected_bug`]: deliberate defects
 //!    that test the checkers, some of which repeat a [`real_bug`];
-//! 4. [`time`], [`id`], [`lossy_queue`], [`kv`], [`recovery`], [`retrying_client`]: what protocols share; [`sorted`]: their ordered map and set;
+//! 4. [`time`], [`id`], [`lossy_queue`], [`kv`], [`recovery`], [`retrying_client`]: what protocols share; [`sorted`]: their ordered map, set and sorts;
 //! 5. [`test_node`]: a harness for unit tests of one process;
 //! 6. [`small_world`]: systems small enough for a model checker to visit every state;
 #![cfg_attr(

@@ -1,6 +1,7 @@
 //! The modes and scenarios that ship, embedded: an installed `netsplit` works from anywhere.
 
 use include_dir::{Dir, include_dir};
+use netsplit_interface::sorted::SharedSort;
 use netsplit_testbed::{AnyMode, Source};
 
 use crate::mode_list::map_modes;
@@ -37,7 +38,7 @@ fn embedded(is_wanted: fn(&str) -> bool) -> Vec<Source> {
     let mut sources = Vec::new();
     collect(&SCENARIOS, &mut sources);
     sources.retain(|it| is_wanted(&it.path));
-    sources.sort_by(|a, b| a.path.cmp(&b.path));
+    sources.shared_sort_by(|a, b| a.path.cmp(&b.path));
     sources
 }
 

@@ -15,6 +15,7 @@
 use std::sync::Arc;
 
 use netsplit::kv::Value;
+use netsplit::sorted::SharedSort;
 use netsplit::{SortedMap, Span, Time};
 
 use super::ids::RegisterId;
@@ -79,7 +80,7 @@ impl Preserved {
         let pushed = datum.registered.iter().copied().zip(versions);
         let preserved = self.0.iter().map(|(id, it)| ((*id, it.value), it.version));
         let mut all: Vec<_> = pushed.chain(preserved).collect();
-        all.sort_by_key(|((id, _), _)| *id);
+        all.shared_sort_by_key(|((id, _), _)| *id);
         let (registered, client_versions): (Vec<_>, _) = all.into_iter().unzip();
         Arc::new(Datum {
             registered: registered.into(),

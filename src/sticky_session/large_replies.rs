@@ -10,6 +10,7 @@ use std::cmp::Reverse;
 use std::collections::VecDeque;
 
 use netsplit::process::Size;
+use netsplit::sorted::SharedSort;
 use netsplit::{NodeId, OpId, Outbox, SortedMap, Span, Time};
 
 use super::StickySession;
@@ -141,7 +142,7 @@ impl LargeReplies {
         };
         let count = self.held.len().min(batch);
         let mut replies: Vec<_> = self.held.drain(..count).collect();
-        replies.sort_by_key(|(id, _)| Reverse(self.copies(*id)));
+        replies.shared_sort_by_key(|(id, _)| Reverse(self.copies(*id)));
         for (id, message) in replies {
             out.send(server, message);
             out.send(server, transfers.mark(server));

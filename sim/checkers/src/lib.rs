@@ -25,7 +25,6 @@ mod linearization;
 mod models;
 mod operation;
 pub mod outage;
-pub mod sort;
 pub mod statements;
 #[cfg(test)]
 mod test_util;

@@ -1,8 +1,9 @@
 //! Who has made a call. The tracer is the same program as the traced process, so its own symbols name the frames of that one.
 
-use std::collections::BTreeMap;
 use std::sync::{LazyLock, Mutex, PoisonError};
 use std::{env, ptr};
+
+use netsplit::SortedMap;
 
 use super::Kind;
 use super::memory::Mapping;
@@ -122,7 +123,7 @@ pub(super) struct Callers(Vec<&'static Frame>);
 impl Callers {
     /// Names the return addresses of a process in which [`report_stack`] has the address `anchor`.
     pub(super) fn of(addresses: &[u64], anchor: u64) -> Callers {
-        static KNOWN: Mutex<BTreeMap<u64, &[Frame]>> = Mutex::new(BTreeMap::new());
+        static KNOWN: Mutex<SortedMap<u64, &[Frame]>> = Mutex::new(SortedMap::new());
         static CODE: LazyLock<Option<Mapping>> =
             LazyLock::new(|| Mapping::own(address_of(report_stack)));
         let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);

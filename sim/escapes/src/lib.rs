@@ -28,6 +28,7 @@ use std::process::Output;
 use std::sync::atomic::AtomicBool;
 
 use netsplit::plural::counted;
+use netsplit::sorted::SharedSort;
 use serde::{Deserialize, Serialize};
 
 /// Why other systems have no tracer.
@@ -216,7 +217,7 @@ impl Found {
 /// The escapes by kind, each with its remedy; ready to print. `allow` says how the user accepts a kind with this name.
 pub fn describe(escapes: &[Escape], allow: fn(&str) -> String) -> String {
     let mut sorted = Vec::from_iter(escapes);
-    sorted.sort_by_key(|escape| escape.kind);
+    sorted.shared_sort_by_key(|escape| escape.kind);
     let mut lines = Vec::new();
     for calls in sorted.chunk_by(|one, other| one.kind == other.kind) {
         let (what, remedy) = calls[0].kind.description();

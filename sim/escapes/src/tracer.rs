@@ -5,10 +5,10 @@
 //!
 //! Before an escape takes effect, its thread makes a [`Detour`] to report its stack. That tells a logger from a lease, and gives the place.
 
-use std::collections::BTreeMap;
 use std::mem::offset_of;
 use std::{array, io, ptr};
 
+use netsplit::SortedMap;
 use nix::errno::Errno;
 use nix::libc::{self, user_regs_struct};
 use nix::sys::ptrace::{self, Options};
@@ -95,7 +95,7 @@ pub(super) struct Tracer {
     policy: Policy,
     /// Known from the first call on. A fresh process has become its program by then.
     process: Option<(Memory, Vdso)>,
-    runs: BTreeMap<Pid, Run>,
+    runs: SortedMap<Pid, Run>,
     pub(super) has_seen_a_run: bool,
     pub(super) found: Found,
 }
@@ -105,7 +105,7 @@ impl Tracer {
         Tracer {
             policy,
             process: None,
-            runs: BTreeMap::new(),
+            runs: SortedMap::new(),
             has_seen_a_run: false,
             found: Found::default(),
         }

@@ -3,7 +3,6 @@
 //! The watcher is this program once more. The `main` of a test belongs to its harness, and would run code of the user a second time. So the
 //! watcher starts under ptrace, is sent to [`serve`] before `main` begins, and is then detached. It ends with its standard input.
 
-use std::collections::BTreeMap;
 use std::io::{self, BufRead, BufReader, Write};
 use std::process::{Child, ChildStdin, ChildStdout};
 use std::sync::atomic::AtomicBool;
@@ -11,6 +10,7 @@ use std::sync::{LazyLock, Mutex, PoisonError, mpsc};
 use std::thread::{Builder, JoinHandle};
 use std::{env, ptr};
 
+use netsplit::SortedMap;
 use netsplit_testbed::world::runtime::on_fresh_thread;
 use nix::libc;
 use nix::sys::ptrace::{self, Options};
@@ -144,7 +144,7 @@ fn send_to_serve(child: &Child, seized: &mut Seized) -> io::Result<()> {
 
 /// The `main` of the watcher.
 extern "C" fn serve() {
-    let mut tracers = BTreeMap::new();
+    let mut tracers = SortedMap::new();
     let lines = io::stdin().lines().map_while(Result::ok);
     for request in lines.map_while(|line| serde_json::from_str(&line).ok()) {
         let found = match request {

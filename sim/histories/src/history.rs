@@ -3,11 +3,11 @@
 use std::ops::Range;
 
 use netsplit::SortedMap;
+use netsplit::sorted::SharedSort;
 use netsplit_format::source::Source;
 
 use super::form::{Form, short};
 use super::timestamp::Timestamp;
-use netsplit_checkers::sort::SortByNumber;
 
 /// Operation of a client.
 #[derive(Clone, Debug)]

@@ -10,11 +10,11 @@
 //! number, since other checkers assume that a process has one operation open at a time.
 
 use netsplit::kv::{Request, Response, Value};
+use netsplit::sorted::SharedSort;
 use netsplit::{NodeId, SortedMap};
 use serde_json::json;
 
 use netsplit_checkers::Call;
-use netsplit_checkers::sort::SortByNumber;
 
 /// Writes the calls, which are in the order of their invocation.
 pub fn write(calls: &[Call]) -> String {

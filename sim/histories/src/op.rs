@@ -3,6 +3,7 @@
 use std::fmt::{self, Write};
 
 use netsplit::custom_guarantee::Position;
+use netsplit::sorted::SharedSort;
 
 use crate::Datum;
 
@@ -75,7 +76,7 @@ pub struct OpEvent<'a> {
 
 /// The text of a history, one event a line. A key stands before its value, as Jepsen's independent keys do.
 pub fn edn_lines(mut events: Vec<OpEvent<'_>>) -> String {
-    events.sort_by_key(|event| event.position);
+    events.shared_sort_by_key(|event| event.position);
     let mut text = String::new();
     for (index, event) in events.iter().enumerate() {
         let (time, kind) = (event.position.at.as_nanos(), event.kind);

@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 use std::hash::Hash;
 
 use netsplit::small_world::{Record, SmallWorld};
+use netsplit::sorted::SharedSort;
 use netsplit::{
     Cluster, Config, Damage, DiskView, FlushId, Incarnation, InvariantViolation, Mode, NodeId,
     Protocol,
@@ -11,7 +12,6 @@ use netsplit::{
 use smallvec::SmallVec;
 
 use super::interner::{Interned, Interner, digest};
-use netsplit_checkers::sort::SortByNumber;
 
 /// Mode whose servers can be copied and compared, and messages compared.
 pub trait ModelMode: Mode<Server: Clone + Eq, Message: Eq + Hash> {}

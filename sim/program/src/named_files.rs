@@ -1,10 +1,11 @@
 //! The files that a command names, also through a shell. They are part of its identity, which is known before any run.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::hash::BuildHasher;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
+use netsplit::SortedSet;
 use netsplit_supervisor::Program;
 use netsplit_testbed::run::executed::hash_of;
 use rustc_hash::FxBuildHasher;
@@ -20,8 +21,8 @@ struct Search<'a> {
     folder: &'a Path,
     /// The texts of the node's own files, by name.
     own_files: &'a BTreeMap<String, String>,
-    seen: BTreeSet<PathBuf>,
-    hashes: BTreeSet<u64>,
+    seen: SortedSet<PathBuf>,
+    hashes: SortedSet<u64>,
 }
 
 fn is_wrapper(path: &str) -> bool {
@@ -43,7 +44,7 @@ impl Search<'_> {
     fn read(&mut self, text: &str, beside: &Path) {
         let lines = text.lines().filter(|it| !it.trim_start().starts_with('#'));
         let ends_word = |it: char| it.is_whitespace() || "\"'`;&|<>(){}=:".contains(it);
-        for word in BTreeSet::from_iter(lines.flat_map(|it| it.split(ends_word))) {
+        for word in SortedSet::from_iter(lines.flat_map(|it| it.split(ends_word))) {
             let name = word.rsplit('/').next().unwrap_or(word);
             if let Some(text) = self.own_files.get(name) {
                 if self.seen.insert(name.into()) {
@@ -83,8 +84,8 @@ pub(crate) fn with_started(
     let mut search = Search {
         folder,
         own_files,
-        seen: BTreeSet::new(),
-        hashes: BTreeSet::new(),
+        seen: SortedSet::new(),
+        hashes: SortedSet::new(),
     };
     search.follow(program.path());
     if is_wrapper(&program.path().to_string_lossy()) {

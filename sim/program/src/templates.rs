@@ -1,6 +1,6 @@
 //! Templates and expressions, in the language Jinja.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt;
 use std::net::Ipv4Addr;
 use std::sync::{Arc, LazyLock};
@@ -10,7 +10,7 @@ use base64::prelude::BASE64_STANDARD;
 use minijinja::machinery::{Instruction, get_compiled_template};
 use minijinja::value::{Enumerator, Object, ValueKind};
 use minijinja::{Environment, Error, ErrorKind, UndefinedBehavior, Value};
-use netsplit::NodeId;
+use netsplit::{NodeId, SortedSet};
 use netsplit_testbed::scenario::Name;
 
 use crate::text::joined;
@@ -196,7 +196,7 @@ pub(crate) fn check(template: &str, variables: &Variables) -> Result<(), String>
         })
     };
     instructions().try_for_each(|it| check_call(it, is_local))?;
-    let used = BTreeSet::from_iter(compiled.undeclared_variables(true));
+    let used = SortedSet::from_iter(compiled.undeclared_variables(true));
     let mut given = used.iter().filter(|path| {
         let name = path.split('.').next().unwrap_or_default();
         !is_local(name) && !is_global(name)

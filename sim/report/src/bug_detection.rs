@@ -4,6 +4,7 @@ use std::fmt::Write as _;
 use std::ops::Range;
 
 use super::counted;
+use netsplit::sorted::SharedSort;
 use netsplit_search::bug_detection::Detection;
 
 /// The page of a mode: its injected bugs, or `only` one, and how each was found with these seeds. `inputs` is a fingerprint of
@@ -25,7 +26,7 @@ pub fn render(
         .collect();
     let middle = |of: fn(&Detection) -> u64| {
         let mut sorted: Vec<u64> = found.iter().map(|found| of(found)).collect();
-        sorted.sort_unstable();
+        sorted.shared_sort();
         let middle = sorted.get(sorted.len().saturating_sub(1) / 2);
         let last = sorted.last();
         (middle.copied().unwrap_or(0), last.copied().unwrap_or(0))

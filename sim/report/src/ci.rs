@@ -1,9 +1,9 @@
 //! Reports for CI: JUnit XML, and a summary in Markdown.
 
-use std::collections::BTreeMap;
 use std::fmt::{self, Write as _};
 
 use anstream::adapter::strip_str;
+use netsplit::SortedMap;
 use netsplit_format::ci_log;
 use netsplit_testbed::run::{Runnable, Summary, Verdict, percentile};
 use netsplit_testbed::scenario::Source;
@@ -95,12 +95,12 @@ pub fn junit(
     backend: Backend,
     missing: Missing<'_>,
 ) -> Result<String, fmt::Error> {
-    let mut suites: BTreeMap<String, Vec<Case>> = BTreeMap::new();
+    let mut suites: SortedMap<String, Vec<Case>> = SortedMap::new();
     if let Some(text) = missing.interruption {
         suites.insert(program.to_owned(), vec![Case::not_run("interrupted", text)]);
     }
     let skipped = missing.skipped.iter().map(|it| &it.source);
-    let mut files_by_title: BTreeMap<String, usize> = BTreeMap::new();
+    let mut files_by_title: SortedMap<String, usize> = SortedMap::new();
     for source in rows.iter().map(|row| row.0.source()).chain(skipped) {
         *files_by_title.entry(title(source)).or_default() += 1;
     }
@@ -179,7 +179,7 @@ pub fn junit_of_errors(errors: &[String], program: &str) -> Result<String, fmt::
 }
 
 /// Writes the few elements that are needed, so that no XML library has to be built.
-fn write_suites(name: &str, suites: &BTreeMap<String, Vec<Case>>) -> Result<String, fmt::Error> {
+fn write_suites(name: &str, suites: &SortedMap<String, Vec<Case>>) -> Result<String, fmt::Error> {
     let mut xml = String::from("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n");
     let (name, counts) = (escaped(name), count(suites.values().flatten()));
     writeln!(xml, r#"<testsuites name="{name}" {counts}>"#)?;
@@ -421,7 +421,7 @@ mod tests {
             case("a&b", Some(("failure", text))),
             case("unknown", Some(("error", "no budget".into()))),
         ];
-        let suites = BTreeMap::from([("raft".to_owned(), cases)]);
+        let suites = SortedMap::from([("raft".to_owned(), cases)]);
         let plain = plain_junit(&write_suites("netsplit", &suites).unwrap());
         assert!(!plain.contains("propert") && !plain.contains("disabled"));
         assert_eq!(plain.matches("</testcase>").count(), 3);

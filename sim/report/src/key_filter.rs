@@ -3,9 +3,7 @@
 //! Most of them name the key. The others follow from earlier events: those of a client that waits for the response to a request
 //! for the key, and the flushes or the crash of a node that has written it. Crashes, restarts and changes of role belong to every key.
 
-use std::collections::BTreeSet;
-
-use netsplit::NodeId;
+use netsplit::{NodeId, SortedSet};
 use netsplit_testbed::journal::Observed;
 
 /// State of the selection.
@@ -15,9 +13,9 @@ pub(super) struct KeyFilter {
     /// The key as timers print it: `Key(7)`.
     debug_form: Option<String>,
     /// Clients that wait for the response to a request for the key.
-    waiting: BTreeSet<NodeId>,
+    waiting: SortedSet<NodeId>,
     /// Nodes with a write of the key that is not flushed.
-    unflushed: BTreeSet<NodeId>,
+    unflushed: SortedSet<NodeId>,
 }
 
 impl KeyFilter {
@@ -26,8 +24,8 @@ impl KeyFilter {
         KeyFilter {
             key: key.to_owned(),
             debug_form: key.strip_prefix('k').map(|number| format!("Key({number})")),
-            waiting: BTreeSet::new(),
-            unflushed: BTreeSet::new(),
+            waiting: SortedSet::new(),
+            unflushed: SortedSet::new(),
         }
     }
 

@@ -1,8 +1,8 @@
 //! Results of many scenarios in few lines: a table by mode, and the last line of a command.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
+use netsplit::SortedMap;
 use netsplit_testbed::modes::AnyMode;
 use netsplit_testbed::run::{Runnable, Summary, Verdict};
 
@@ -21,7 +21,7 @@ const COLUMNS: [&str; 7] = [
 
 /// A row for each mode.
 pub fn by_mode(rows: &[(&dyn Runnable, Summary)]) -> String {
-    let mut modes: BTreeMap<&str, [usize; COLUMNS.len()]> = BTreeMap::new();
+    let mut modes: SortedMap<&str, [usize; COLUMNS.len()]> = SortedMap::new();
     for (scenario, summary) in rows {
         let [scenarios, pass, expected, fail, unknown, runs, operations] =
             modes.entry(scenario.mode()).or_default();

@@ -1,13 +1,13 @@
 //! Results of all scenarios of a mode, as a page for reports/results/: what passes, and its known limitations with a trace
 //! of each.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsStr;
 use std::fmt::Write as _;
 use std::hash::Hasher;
 use std::path::Path;
 
-use netsplit::Span;
+use netsplit::sorted::SharedSort;
+use netsplit::{SortedMap, SortedSet, Span};
 use netsplit_testbed::run::{Run, Runnable, Summary, Verdict, percentile};
 use netsplit_testbed::world::runtime::on_fresh_thread;
 use rustc_hash::FxHasher;
@@ -143,7 +143,7 @@ fn first_sentence(story: &str) -> String {
 
 /// Known limitations: what is violated with which mechanism off, and a trace of each.
 fn weaknesses(folder: &Path, rows: &[Row<'_>]) -> String {
-    let anomalies: BTreeSet<&str> = rows
+    let anomalies: SortedSet<&str> = rows
         .iter()
         .flat_map(|(scenario, _)| scenario.violated().iter().copied())
         .collect();
@@ -238,12 +238,12 @@ fn told(run: &Run, trace: &[Entry]) -> String {
         .unwrap_or_default();
     // Operations and nodes are printed in the same form everywhere.
     let is_separator = |c: char| !c.is_alphanumeric() && c != '#';
-    let named: BTreeSet<&str> = evidence.split(is_separator).collect();
+    let named: SortedSet<&str> = evidence.split(is_separator).collect();
     let kind = |entry: &Entry| -> String {
         let text = entry.message.chars();
         text.filter(|c| !c.is_ascii_digit()).collect()
     };
-    let mut frequency: BTreeMap<String, usize> = BTreeMap::new();
+    let mut frequency: SortedMap<String, usize> = SortedMap::new();
     for entry in trace {
         *frequency.entry(kind(entry)).or_default() += 1;
     }
@@ -274,7 +274,7 @@ fn told(run: &Run, trace: &[Entry]) -> String {
         .filter_map(|index| Some((rank(&trace[index])?, index)))
         .collect();
     // The latest event of each rank comes first, and faults leave room for their effects.
-    chosen.sort_by_key(|(rank, _)| *rank);
+    chosen.shared_sort_by_key(|(rank, _)| *rank);
     let mut faults = 0;
     chosen.retain(|(rank, _)| {
         faults += usize::from(*rank == 1);
@@ -282,7 +282,7 @@ fn told(run: &Run, trace: &[Entry]) -> String {
     });
     chosen.truncate(LINES - 1);
     let mut indices: Vec<usize> = chosen.into_iter().map(|(_, index)| index).collect();
-    indices.sort_unstable();
+    indices.shared_sort();
     let lines = indices.iter().map(|index| cut(&trace[*index].to_string()));
     let mut text: String = lines.collect();
     if let Some(violation) = first {

@@ -1,9 +1,8 @@
 //! What runs have tested and what they have not, as text and as JSON.
 
-use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
-use netsplit::Violation;
+use netsplit::{SortedSet, Violation};
 use netsplit_testbed::run::claims::{ClaimKind, Gap, Ledger};
 use netsplit_testbed::run::tested::{
     FaultCount, GuaranteeCount, OperationCount, Scope, Tested, unit_of,
@@ -63,7 +62,7 @@ pub fn notes(rows: &[(&dyn Runnable, Summary)]) -> String {
 /// The line that says how a file accepts these gaps, if it can.
 pub fn how_to_accept(gaps: &[Gap]) -> Option<String> {
     let acceptable = gaps.iter().filter(|gap| gap.kind != ClaimKind::Event);
-    let names = Vec::from_iter(BTreeSet::from_iter(acceptable.map(|gap| &*gap.name)));
+    let names = Vec::from_iter(SortedSet::from_iter(acceptable.map(|gap| &*gap.name)));
     (!names.is_empty())
         .then(|| format!("  if that is intended, write under [expect]: untested = {names:?}"))
 }

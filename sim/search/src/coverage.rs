@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use netsplit::plural::counted;
+use netsplit::sorted::SharedSort;
 use netsplit_checkers::Findings;
 use netsplit_testbed::run::claims::{ClaimKind, Claims, Evidence, Ledger, Tally, WORKLOAD};
 use netsplit_testbed::run::tested::unit_of;
@@ -151,7 +152,7 @@ impl Coverage {
     pub fn missed(&self) -> Vec<String> {
         let all = self.ledger.tallies(ClaimKind::GeneratedFault);
         let mut missed = Vec::from_iter(all.filter(|(_, it)| it.effective < it.scenarios));
-        missed.sort_by_key(|(_, it)| std::cmp::Reverse(it.scenarios - it.effective));
+        missed.shared_sort_by_key(|(_, it)| std::cmp::Reverse(it.scenarios - it.effective));
         let words = |(kind, it): (&str, &Tally)| {
             format!(
                 "{kind} in {} of {}",

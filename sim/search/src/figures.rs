@@ -2,6 +2,7 @@
 //!
 //! A [`Performance`] lists every operation. It is reduced to these as soon as its run ends, so memory does not grow with the seeds.
 
+use netsplit::sorted::SharedSort;
 use netsplit::{Span, Time};
 use netsplit_testbed::performance::{Performance, percentile};
 use netsplit_testbed::run::Run;
@@ -173,7 +174,7 @@ impl Spread {
     /// Spread over the runs that have the figure.
     pub fn of(runs: &[Figures], figure: Figure) -> Option<Spread> {
         let mut values: Vec<f64> = runs.iter().filter_map(|it| it.get(figure)).collect();
-        values.sort_by(f64::total_cmp);
+        values.shared_sort_by(f64::total_cmp);
         let (least, most) = (*values.first()?, *values.last()?);
         let median = f64::midpoint(values[(values.len() - 1) / 2], values[values.len() / 2]);
         Some(Spread {

@@ -6,6 +6,7 @@
 use std::cmp::Reverse;
 use std::ops::ControlFlow;
 
+use netsplit::sorted::SharedSort;
 use netsplit::{SortedMap, Span, Time};
 use netsplit_testbed::run::{Progress, Run, RunOptions, Runnable, Simulation, Stop};
 use netsplit_testbed::world::probe::Probe;
@@ -74,7 +75,7 @@ impl Curve {
     /// The greatest rises, the greatest first.
     pub fn jumps(&self) -> Vec<Jump> {
         let mut jumps = Vec::from_iter(self.intervals().filter(|it| self.is_clear(*it)));
-        jumps.sort_by_key(|it| (Reverse(it.rise()), !it.is_exact()));
+        jumps.shared_sort_by_key(|it| (Reverse(it.rise()), !it.is_exact()));
         jumps.truncate(JUMPS);
         jumps
     }

@@ -5,6 +5,7 @@
 //! their own, so that ordinary ones cannot use them up.
 
 use super::{Committed, ReplicatedLog};
+use crate::sorted::SharedSort;
 use crate::{Cluster, Damage, DiskView, Mode, NodeId, SortedMap};
 
 /// Records and entries that boots may read for each step of a server, in each budget.
@@ -125,7 +126,7 @@ impl Disks {
         let (reason, _) = reasons.into_iter().find(is_paid)?;
 
         let mut likely_first = servers.to_vec();
-        likely_first.sort_by_key(|id| !may_have(*id));
+        likely_first.shared_sort_by_key(|id| !may_have(*id));
         let mut holders = Vec::new();
         for id in likely_first {
             let disk = &self.servers[&id];

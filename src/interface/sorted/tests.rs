@@ -6,7 +6,7 @@ use std::ops::Bound;
 
 use proptest::prelude::*;
 
-use super::{SortedMap, SortedSet, sort_few};
+use super::{SharedSort, SortedMap, SortedSet, sort_few};
 
 /// Hasher that keeps each call with its bytes, so that two values have the same record only if every hasher gives them the
 /// same hash.
@@ -164,6 +164,19 @@ proptest! {
         prop_assert_eq!(sorted(&one) == sorted(&other), one == other);
         prop_assert_eq!(sorted(&one).cmp(&sorted(&other)), one.cmp(&other));
         prop_assert_eq!(sorted(&one).partial_cmp(&sorted(&other)), one.partial_cmp(&other));
+    }
+
+    #[test]
+    fn shared_sorts_give_the_order_of_the_stable_ones(items in prop::collection::vec((0..9_u64, any::<u8>()), 0..80)) {
+        let sorted = |sort: fn(&mut [(u64, u8)])| {
+            let mut items = items.clone();
+            sort(&mut items);
+            items
+        };
+        let by_key = sorted(|items| items.sort_by_key(|item| item.0));
+        prop_assert_eq!(&sorted(|items| items.sort_by_number(|item| item.0)), &by_key);
+        prop_assert_eq!(&sorted(|items| items.shared_sort_by_key(|item| item.0)), &by_key);
+        prop_assert_eq!(sorted(SharedSort::shared_sort), sorted(<[_]>::sort));
     }
 
     #[test]

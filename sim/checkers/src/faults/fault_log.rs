@@ -17,6 +17,7 @@ mod windows;
 
 use std::fmt;
 
+use netsplit::sorted::SharedSort;
 use netsplit::{NodeId, SortedMap, SortedSet, Span, Time};
 
 pub use self::excuses::Cause;
@@ -355,7 +356,7 @@ impl FaultLog {
             .into_iter()
             .flat_map(|it| &it.times);
         let mut all: Vec<_> = self.downtimes(client).chain(pauses.copied()).collect();
-        all.sort_unstable();
+        all.shared_sort();
         all
     }
 

@@ -155,7 +155,7 @@ impl FinalRead<'_> {
         let returned_at = self.read.returned_at?;
         let is_newer = |write: &&Call| write.written_revision().is_some_and(|it| it > seen);
         let mut newer: Vec<&Call> = key_calls.calls.iter().copied().filter(is_newer).collect();
-        newer.sort_unstable_by_key(|write| std::cmp::Reverse(write.written_revision()));
+        newer.shared_sort_by_key(|write| std::cmp::Reverse(write.written_revision()));
         let is_due = |write: &&Call| {
             self.must_return(write) && !write.may_have_expired(returned_at, self.faults)
         };

@@ -58,9 +58,9 @@ mod prelude {
     pub(super) use crate::judged::{FinishedRun, Judged};
     pub(super) use crate::profile::Property::*;
     pub(super) use crate::profile::{CheckedOperations, CheckerProfile, Drift};
-    pub(super) use crate::sort::SortByNumber;
     pub(super) use crate::unchecked::Requirement;
     pub(super) use crate::{BUDGET, Call, CheckerHistories, Declared, Findings};
+    pub(super) use netsplit::sorted::SharedSort;
 }
 
 use std::sync::Arc;

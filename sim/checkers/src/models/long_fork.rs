@@ -5,6 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use netsplit::sorted::SharedSort;
+
 use crate::util::{Map, counted, done};
 use crate::{Findings, Names, Operation};
 
@@ -121,7 +123,7 @@ fn report_forks(
     names: &dyn Names,
     findings: &mut Findings,
 ) {
-    group.sort_by(|a, b| (a.0.len(), a).cmp(&(b.0.len(), b)));
+    group.shared_sort_by(|a, b| (a.0.len(), a).cmp(&(b.0.len(), b)));
     for ((a, first), (b, second)) in group.iter().zip(group.iter().skip(1)) {
         let (Some(x), Some(y)) = (a.difference(b).next(), b.difference(a).next()) else {
             continue;

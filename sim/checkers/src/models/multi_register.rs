@@ -4,6 +4,8 @@
 
 use std::collections::BTreeMap;
 
+use netsplit::sorted::SharedSort;
+
 use crate::linearization::multi_key::{self, Call, Effect, Verdict};
 use crate::util::{Map, done};
 use crate::{AcknowledgedWrites, Findings, Names, Operation};
@@ -112,7 +114,7 @@ pub fn check(
         .collect();
     let mut groups = connected(transactions);
     // A small group must not go unsearched because a large one has used up the budget.
-    groups.sort_by_key(Vec::len);
+    groups.shared_sort_by_key(Vec::len);
     for group in groups {
         checker.search(&group);
     }

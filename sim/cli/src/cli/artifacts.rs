@@ -6,6 +6,7 @@ use std::path::Path;
 
 use miette::Report;
 use netsplit::SortedSet;
+use netsplit::sorted::SharedSort;
 use netsplit_testbed::modes;
 use netsplit_testbed::run::Runnable;
 use netsplit_testbed::scenario::Source;
@@ -35,7 +36,7 @@ impl Testbed<'_> {
             |(scenario, seed): (&dyn Runnable, u64)| format!("{}-seed-{seed}", title(scenario));
         // Where two files have one name, the one that needs no other name keeps it.
         let mut runs = runs.to_vec();
-        runs.sort_by_key(|run| name(*run).starts_with('.'));
+        runs.shared_sort_by_key(|run| name(*run).starts_with('.'));
         let mut taken = SortedSet::new();
         for run in runs {
             let mut visible = visible_name(&name(run));

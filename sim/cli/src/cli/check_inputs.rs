@@ -1,10 +1,11 @@
 //! The histories that the arguments of `netsplit check` name: files, folders of them, and the `store/` of Jepsen and Maelstrom.
 
-use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use miette::Report;
+use netsplit::SortedMap;
+use netsplit::sorted::SharedSort;
 use netsplit_histories::InputLimit;
 use netsplit_testbed::scenario::Source;
 use netsplit_workloads::TestSettings;
@@ -99,7 +100,7 @@ pub(super) fn find(paths: &[PathBuf]) -> Vec<Input> {
 struct Found {
     inputs: Vec<Input>,
     /// Index of the input of each real path: of a file, or of the folder above the clients of etcd.
-    known: BTreeMap<PathBuf, usize>,
+    known: SortedMap<PathBuf, usize>,
     /// Number of files and problems so far, repeated ones included.
     met: usize,
 }
@@ -141,7 +142,7 @@ impl Found {
             Err(error) => return self.refuse(folder, error.to_string()),
         };
         entries.retain(|it| !name(it).starts_with('.'));
-        entries.sort();
+        entries.shared_sort();
         let clients = entries.iter().map(|it| it.join(ETCD_OPERATIONS));
         let clients = Vec::from_iter(clients.filter(|it| etcd_run(it).is_some() && it.is_file()));
         if !clients.is_empty() {

@@ -1,12 +1,12 @@
 //! Determinism check: repeats each run in a fresh process, compares the digests, and names the [`escapes`] of that process.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 use std::io::{Read, Write};
 use std::ops::ControlFlow;
 use std::process::{Child, Command, Output, Stdio};
 use std::{io, thread};
 
+use netsplit::{SortedMap, SortedSet};
 use netsplit_report::output::lock;
 use netsplit_testbed::run::{Run, Runnable};
 use netsplit_testbed::world::runtime::{Backend, on_fresh_thread};
@@ -102,13 +102,13 @@ pub(super) fn check(
     threads: usize,
     done: impl Fn() + Sync,
 ) -> Checked {
-    let mut first_of_mode = BTreeMap::new();
+    let mut first_of_mode = SortedMap::new();
     for (place, job) in jobs.iter().enumerate() {
         first_of_mode
             .entry(scenarios[job.0].mode())
             .or_insert(place);
     }
-    let (mut checked, mut named) = (Checked::default(), BTreeSet::new());
+    let (mut checked, mut named) = (Checked::default(), SortedSet::new());
     let make = |place: usize| {
         let job = jobs[place];
         let is_first = first_of_mode[scenarios[job.0].mode()] == place;

@@ -148,22 +148,40 @@ pub(super) fn abandonable<T: Send>(
     work: impl FnOnce() -> T + Send,
     report: impl FnOnce(Option<T>) -> Result<u8, Report>,
 ) -> Result<u8, Report> {
+    let (work, result) = (Mutex::new(Some(work)), Mutex::new(None));
+    let work = || {
+        let done = lock(&work).take().map(|work| work());
+        *lock(&result) = done;
+    };
+    let report = |is_done: bool| {
+        let done = lock(&result).take();
+        report(done.filter(|_| is_done))
+    };
+    work_then_report(&work, Box::new(report))
+}
+
+/// Part of [`abandonable`] that is compiled once. `report` is told whether `work` has ended.
+fn work_then_report(
+    work: &(dyn Fn() + Sync),
+    report: Box<dyn FnOnce(bool) -> Result<u8, Report> + '_>,
+) -> Result<u8, Report> {
     IS_UNREPORTED.store(true, Ordering::SeqCst);
-    let work = Mutex::new(Some(work));
-    let work = || lock(&work).take().map(|work| work());
     let code = thread::scope(|scope| {
         let (sender, receiver) = mpsc::channel();
-        let worker =
-            runtime::thread_builder().spawn_scoped(scope, move || drop(sender.send(work())));
+        let worker = runtime::thread_builder().spawn_scoped(scope, move || {
+            work();
+            let _ = sender.send(());
+        });
         let Ok(worker) = worker else {
             // The machine is short of threads. A signal then ends the work without a report.
             IS_UNREPORTED.store(false, Ordering::SeqCst);
-            return report(work());
+            work();
+            return report(true);
         };
         let mut ticks = 0;
         while ticks < GRACE_TICKS {
             match receiver.recv_timeout(TICK) {
-                Ok(result) => return report(result),
+                Ok(()) => return report(true),
                 Err(RecvTimeoutError::Timeout) => ticks += u32::from(asked()),
                 Err(RecvTimeoutError::Disconnected) => {
                     let panic = worker.join().err();
@@ -171,7 +189,7 @@ pub(super) fn abandonable<T: Send>(
                 }
             }
         }
-        exit(super::exit_code_of(report(None)))
+        exit(super::exit_code_of(report(false)))
     });
     IS_UNREPORTED.store(false, Ordering::SeqCst);
     code

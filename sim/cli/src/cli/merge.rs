@@ -10,6 +10,7 @@ use clap::Args;
 use hashbrown::HashMap;
 use hashbrown::hash_map::Entry;
 use miette::Report;
+use netsplit::sorted::SharedSort;
 use netsplit_format::source::shell_word;
 use netsplit_testbed::generate::{BlackBox, Overrides};
 use netsplit_testbed::modes;
@@ -171,7 +172,7 @@ impl Merged {
     /// A line about the `asked` seeds without a result, and one about each shard that lacks some; empty without any.
     fn missing(&self, asked: Option<&Range<u64>>) -> String {
         let mut present = Vec::from_iter(self.seeds.keys().copied());
-        present.sort_unstable();
+        present.shared_sort();
         let mut text = asked.map_or_else(String::new, |it| self.missing_of(it));
         for gap in self.plans.gaps(&present, asked.unwrap_or(&(0..u64::MAX))) {
             let _ = writeln!(text, "  INCOMPLETE: {gap}");
@@ -198,7 +199,7 @@ impl Merged {
 
     /// Warning about seeds with several digests; empty without any.
     fn warning(&mut self) -> String {
-        self.differing.sort_unstable();
+        self.differing.shared_sort();
         self.differing.dedup();
         if self.differing.is_empty() {
             return String::new();

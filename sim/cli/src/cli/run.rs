@@ -2,7 +2,6 @@
 
 mod repeated;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{ControlFlow, Range};
 use std::path::PathBuf;
 use std::sync::Mutex;
@@ -10,6 +9,8 @@ use std::sync::Mutex;
 use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use miette::Report;
+use netsplit::sorted::SharedSort;
+use netsplit::{SortedMap, SortedSet};
 use netsplit_escapes::{Guard, Kind};
 use netsplit_testbed::run::{Measures, Run, RunOptions, Runnable, Summary, Verdict};
 use netsplit_testbed::scenario::scenario_seeds;
@@ -128,13 +129,13 @@ struct Made<'a> {
     /// The runs, if they are to be repeated.
     runs: Vec<Run>,
     /// Runs of the scenarios that have no row yet, by index of the scenario.
-    pending: BTreeMap<usize, Vec<(Run, Option<Figures>)>>,
+    pending: SortedMap<usize, Vec<(Run, Option<Figures>)>>,
     /// What the fresh processes have shown, and the reason if not all runs were repeated.
     repeated: Option<(determinism::Checked, Option<String>)>,
     /// The text about the failures.
     failures: String,
     /// What the controls have shown, by index of the scenario.
-    controls: BTreeMap<usize, Controls>,
+    controls: SortedMap<usize, Controls>,
 }
 
 impl<'a> Made<'a> {
@@ -147,7 +148,7 @@ impl<'a> Made<'a> {
         args: &RunArgs,
     ) -> &Summary {
         let mut results = self.pending.remove(&place).unwrap_or_default();
-        results.sort_by_key(|(run, _)| run.seed);
+        results.sort_by_number(|(run, _)| run.seed);
         let (runs, figures): (Vec<_>, Vec<_>) = results.into_iter().unzip();
         let mut summary = Summary::of(scenario, &runs, is_complete && args.seeds().is_none());
         if let Some(controls) = self
@@ -244,7 +245,7 @@ impl Testbed<'_> {
             form: (!args.experiment.varies()).then_some(form),
             bar: progress(jobs.len() as u64),
         };
-        let programs = BTreeSet::from_iter(scenarios.iter().filter_map(|it| it.program()));
+        let programs = SortedSet::from_iter(scenarios.iter().filter_map(|it| it.program()));
         for program in programs {
             live.bar.suspend(|| print(&format!("starts {program}\n")));
         }
@@ -430,7 +431,7 @@ fn make_runs<'a>(
         () if seed != args.seeds().unwrap_or_else(|| scenario.seeds()).start => Measures::Service,
         () => Measures::Performance,
     };
-    let explained = Mutex::new(BTreeSet::new());
+    let explained = Mutex::new(SortedSet::new());
     let run = |(place, seed): netsplit_search::Job| {
         let scenario = &*scenarios[place];
         let (measures, is_failure) = (
@@ -476,7 +477,7 @@ fn make_runs<'a>(
 fn print_controls(
     rows: &[(&dyn Runnable, Summary)],
     places: &[usize],
-    controls: &BTreeMap<usize, Controls>,
+    controls: &SortedMap<usize, Controls>,
 ) {
     for ((scenario, _), place) in rows.iter().zip(places) {
         let lines = controls.get(place).into_iter().flat_map(Controls::lines);

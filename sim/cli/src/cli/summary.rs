@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 
+use netsplit::sorted::SharedSort;
 use netsplit::{SortedMap, SortedSet, Span};
 use netsplit_testbed::run::Verdict;
 use netsplit_testbed::run::tested::Properties;
@@ -286,7 +287,7 @@ impl SweepSummary {
         ] {
             for (name, seeds) in group {
                 let mut first = seeds.clone();
-                first.sort_unstable();
+                first.shared_sort();
                 let first: Vec<String> = first.iter().take(NAMED).map(u64::to_string).collect();
                 let more = if seeds.len() > NAMED { ", ..." } else { "" };
                 let (count, first) = (seeds.len(), first.join(", "));

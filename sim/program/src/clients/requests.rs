@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use minijinja::Value;
 use minijinja::value::{Serde, ValueKind};
-use netsplit::NodeId;
+use netsplit::{NodeId, SortedMap};
 use netsplit_histories::Datum;
 use netsplit_testbed::scenario::ScenarioError;
 use serde_json::Map;
@@ -72,7 +72,7 @@ pub(super) type Ending = (Answer, String);
 #[derive(Clone)]
 pub(super) struct Requests {
     /// By the names of their operations.
-    all: Arc<BTreeMap<&'static str, Vec<Request>>>,
+    all: Arc<SortedMap<&'static str, Vec<Request>>>,
     /// The place of the present request among those of the open operation.
     place: usize,
     /// Whether an earlier one may have changed data.
@@ -133,7 +133,7 @@ impl Requests {
             }
             (call.name, Vec::from_iter(all.into_iter().map(Request::new)))
         };
-        let all = BTreeMap::from_iter(table.samples.iter().map(of_call));
+        let all = SortedMap::from_iter(table.samples.iter().map(of_call));
         let kept = all.values().flatten().flat_map(|it| it.table("keep"));
         let requests = Requests {
             kept: kept.map(|(name, _)| (name.to_owned(), ().into())).collect(),

@@ -11,6 +11,7 @@ use std::path::{Component, Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::{fmt, fs};
 
+use netsplit::SortedMap;
 use netsplit_testbed::run::executed::hash_of;
 use sha2::{Digest, Sha256};
 use walkdir::{DirEntry, WalkDir};
@@ -66,7 +67,7 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 #[derive(Default)]
 pub(super) struct Used {
     /// Each text by a plain hash, which never leaves this module.
-    texts: Mutex<BTreeMap<(InputKind, String), Quick>>,
+    texts: Mutex<SortedMap<(InputKind, String), Quick>>,
     pub(super) values: Values,
     pub(super) budget: Budget,
 }
@@ -79,7 +80,7 @@ impl Used {
 
 /// The hash that may be shown.
 fn slow_hash(kind: InputKind, name: &str, quick: Quick) -> String {
-    static KNOWN: Mutex<BTreeMap<Quick, String>> = Mutex::new(BTreeMap::new());
+    static KNOWN: Mutex<SortedMap<Quick, String>> = Mutex::new(SortedMap::new());
     let salt = format!("netsplit\0{kind}\0{name}\0");
     let salted: Quick = Sha256::new_with_prefix(salt)
         .chain_update(quick)
@@ -134,7 +135,7 @@ fn add_entry(digest: &mut Sha256, source: &Path, entry: &DirEntry) {
 
 /// The plain hash of a mounted file or folder. One that is missing is an empty folder, as under Docker.
 fn mount_hash(source: &Path, project: &Path) -> Quick {
-    static LARGE: Mutex<BTreeMap<(PathBuf, bool), Quick>> = Mutex::new(BTreeMap::new());
+    static LARGE: Mutex<SortedMap<(PathBuf, bool), Quick>> = Mutex::new(SortedMap::new());
     let source = source.canonicalize().unwrap_or_else(|_| source.to_owned());
     let key = (source.clone(), project.starts_with(&source));
     if let Some(known) = lock(&LARGE).get(&key) {

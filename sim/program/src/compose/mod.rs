@@ -8,10 +8,10 @@ mod secrets;
 mod service;
 mod variables;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 
+use netsplit::{SortedMap, SortedSet};
 use netsplit_testbed::run::Run;
 use netsplit_testbed::scenario::ScenarioError;
 use serde_norway::Value;
@@ -174,7 +174,7 @@ impl Project {
             }
         }
         for (index, target, source, name) in &binds {
-            let (own, mut parts) = (&self.services[*index], BTreeMap::new());
+            let (own, mut parts) = (&self.services[*index], SortedMap::new());
             let others = binds
                 .iter()
                 .filter(|other| other.0 != *index || own.replicas > 1);
@@ -217,7 +217,7 @@ impl Project {
     }
 
     fn check_volumes(&self) -> Result<(), ScenarioError> {
-        let mut users = BTreeMap::new();
+        let mut users = SortedMap::new();
         for service in &self.services {
             for volume in service
                 .mounts
@@ -261,13 +261,13 @@ impl Project {
             service
                 .depends_on
                 .retain(|(name, _)| running.contains(name));
-            let mut seen = BTreeSet::new();
+            let mut seen = SortedSet::new();
             service
                 .depends_on
                 .retain(|(name, condition)| seen.insert((name.clone(), *condition as u8)));
         }
         let mut waiting = Vec::from_iter(&self.services);
-        let mut started = BTreeSet::<&String>::new();
+        let mut started = SortedSet::<&String>::new();
         while let Some(place) = waiting.iter().position(|service| {
             service
                 .depends_on

@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
 
+use netsplit::sorted::SharedSort;
+
 /// Parts of the names of variables whose values are concealed in the output of guests too.
 const SECRET_NAMES: [&str; 8] = [
     "AUTH",
@@ -63,7 +65,7 @@ impl Values {
             let starts = starts.filter(|start| counts(name, value, *start));
             places.extend(starts.map(|start| (start, start + value.len(), name.clone())));
         }
-        places.sort_by_key(|(start, end, _)| (*start, std::cmp::Reverse(*end)));
+        places.shared_sort_by_key(|(start, end, _)| (*start, std::cmp::Reverse(*end)));
         let (mut concealed, mut done) = (String::new(), 0);
         for (start, end, name) in places {
             if end > done {

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use docker_compose_types as spec;
+use netsplit::sorted::SharedSort;
 use netsplit_testbed::scenario::ScenarioError;
 use serde::de::DeserializeOwned;
 use serde_norway::Value;
@@ -56,7 +57,7 @@ pub(super) fn read(file: &File, project: &str, name: &str) -> Result<Service, Sc
     let size: usize = keys.values().map(size_of_value).sum();
     let mut keys = Vec::from_iter(keys.iter().filter(|(_, value)| !value.is_null()));
     // `environment` overrides `env_file`, wherever it stands.
-    keys.sort_by_key(|(key, _)| *key != "env_file");
+    keys.shared_sort_by_key(|(key, _)| *key != "env_file");
     for (key, value) in keys {
         let path = ["services", name, key.as_str().unwrap_or_default()];
         Reader {

@@ -6,6 +6,7 @@ use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom, Write};
 use std::ops::Range;
 use std::path::{Component, Path, PathBuf};
 
+use netsplit::SortedMap;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
@@ -31,7 +32,7 @@ const CUT_SHORT: &str = "the archive is damaged: it is cut short";
 pub(super) enum Archive {
     Folder(PathBuf),
     /// A file without compression, and where each of its entries is.
-    Tar(File, BTreeMap<PathBuf, Range<u64>>),
+    Tar(File, SortedMap<PathBuf, Range<u64>>),
 }
 
 /// One image of an archive, as `manifest.json` lists it: its names, and the paths of its parts.
@@ -169,7 +170,7 @@ impl Archive {
         if let (stream, true) = decompressed(File::open(path)?).map_err(damaged)? {
             file = temporary_copy(stream)?;
         }
-        let (mut places, mut links, mut end) = (BTreeMap::new(), Vec::new(), 0);
+        let (mut places, mut links, mut end) = (SortedMap::new(), Vec::new(), 0);
         for entry in tar::Archive::new(&file).entries_with_seek()? {
             let entry = entry.map_err(damaged)?;
             let (path, start) = (inside(&entry.path()?), entry.raw_file_position());

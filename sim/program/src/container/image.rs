@@ -7,6 +7,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::UNIX_EPOCH;
 use std::{env, fs, io};
 
+use netsplit::SortedMap;
+use netsplit::sorted::SharedSort;
 use netsplit_format::source::shell_word;
 use serde::Deserialize;
 use sha2::{Digest, Sha256};
@@ -23,7 +25,7 @@ const VARIABLE: &str = "NETSPLIT_IMAGES";
 const ENGINES: [&str; 2] = ["docker", "podman"];
 
 /// The images that this process has found, by name and folder. A sweep reads its scenario for each seed.
-static KNOWN: Mutex<BTreeMap<(String, PathBuf), Arc<Image>>> = Mutex::new(BTreeMap::new());
+static KNOWN: Mutex<SortedMap<(String, PathBuf), Arc<Image>>> = Mutex::new(SortedMap::new());
 
 pub(crate) struct Image {
     /// Its root.
@@ -170,7 +172,7 @@ impl Image {
                     .flatten()
                     .map(|entry| entry.path()),
             );
-            paths.sort();
+            paths.shared_sort();
             // An archive that cannot be read may be the one, so no other takes its place.
             for path in paths {
                 let named = |error| cache::at(path.display(), &error);

@@ -4,11 +4,11 @@
 //! made can lead a write out of the root.
 
 use std::cell::Cell;
-use std::collections::BTreeSet;
 use std::fs;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
+use netsplit::SortedSet;
 use netsplit_supervisor::Root;
 use sha2::{Digest, Sha256};
 use tar::{Entry, EntryType};
@@ -98,7 +98,7 @@ pub(super) struct Unpacker {
     bytes: u64,
     entries: u64,
     /// What the present layer has made, with the folders above. Its whiteouts hide only what lies below it.
-    made: BTreeSet<PathBuf>,
+    made: SortedSet<PathBuf>,
 }
 
 impl Unpacker {
@@ -108,7 +108,7 @@ impl Unpacker {
             root: Root::new(folder),
             bytes: 0,
             entries: 0,
-            made: BTreeSet::new(),
+            made: SortedSet::new(),
         })
     }
 

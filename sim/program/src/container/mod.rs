@@ -23,6 +23,8 @@ use std::ffi::OsString;
 use std::path::{Component, Path, PathBuf};
 use std::{fs, io};
 
+use netsplit::SortedMap;
+use netsplit::sorted::SharedSort;
 use netsplit_supervisor::{Directory, MountKind, Program, Root, RootedCommand, StartError};
 
 use self::health::HealthTimes;
@@ -124,7 +126,7 @@ impl Files {
             .iter()
             .map(|mount| (&*mount.target, mount.source.as_ref()));
         // An outer mount comes before those within it, and one of the service replaces that of the image.
-        for (target, source) in BTreeMap::from_iter(declared.chain(mounted)) {
+        for (target, source) in SortedMap::from_iter(declared.chain(mounted)) {
             let is_tmpfs = service.tmpfs.iter().any(|tmpfs| tmpfs == target);
             let shared = service
                 .shared
@@ -166,7 +168,7 @@ impl Files {
                     .all(|(target, _)| !target.starts_with(volume))
         });
         // An outer folder comes first, so that it gets its own mode.
-        folders.sort_by(|one, other| one.0.cmp(&other.0));
+        folders.shared_sort_by(|one, other| one.0.cmp(&other.0));
         Ok(Files {
             root,
             volumes,

@@ -1,9 +1,8 @@
 //! What guests report of themselves: the lines of Antithesis' SDKs, and the operations of a history.
 
-use std::collections::BTreeMap;
 use std::fmt::Display;
 
-use netsplit::{Counterexample, NodeId, Span, Violation};
+use netsplit::{Counterexample, NodeId, SortedMap, Span, Violation};
 use netsplit_testbed::Source;
 use netsplit_testbed::run::Run;
 use netsplit_testbed::run::claims::{ClaimKind, Evidence};
@@ -80,7 +79,7 @@ pub(crate) struct Assertions {
     failed: Option<String>,
     /// What is wrong with the first line that cannot be read. It may have been a failure.
     unreadable: Option<String>,
-    partial: BTreeMap<NodeId, [Lines; 2]>,
+    partial: SortedMap<NodeId, [Lines; 2]>,
     history: Vec<u8>,
 }
 

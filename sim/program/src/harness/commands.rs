@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use netsplit::sorted::SharedSort;
 use netsplit_supervisor::Root;
 
 use crate::container::resolve;
@@ -56,7 +57,7 @@ fn names_in(folder: &Path) -> io::Result<Vec<String>> {
     let names =
         fs::read_dir(folder)?.map(|entry| Ok(entry?.file_name().to_string_lossy().into_owned()));
     let mut names = names.collect::<io::Result<Vec<_>>>()?;
-    names.sort_unstable();
+    names.shared_sort();
     Ok(names)
 }
 
@@ -103,7 +104,7 @@ pub(crate) fn in_root(root: &Root) -> Vec<TestFile> {
             .iter()
             .filter_map(|path| Some(path.iter().next()?.to_string_lossy().into_owned())),
     );
-    templates.sort_unstable();
+    templates.shared_sort();
     templates.dedup();
     let tests = |template: &String| {
         let folder = Path::new(TEMPLATES).join(template);

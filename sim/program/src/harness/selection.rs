@@ -1,8 +1,6 @@
 //! Chooses the test commands of a run. The first seeds take the choices in turn, so that a known number of them runs every command.
 
-use std::collections::BTreeSet;
-
-use netsplit::NodeId;
+use netsplit::{NodeId, SortedSet};
 use netsplit_testbed::random::Stream;
 
 use super::commands::Kind;
@@ -36,7 +34,7 @@ pub(crate) struct Selection {
 /// The names of the commands of some kinds, each once.
 fn names<'a>(tests: &[(&'a str, Kind)], kinds: &[Kind]) -> Vec<&'a str> {
     let own = tests.iter().filter(|(_, kind)| kinds.contains(kind));
-    Vec::from_iter(BTreeSet::from_iter(own.map(|(name, _)| *name)))
+    Vec::from_iter(SortedSet::from_iter(own.map(|(name, _)| *name)))
 }
 
 /// The choices of a template for its first command, its drivers and its last command. `None` stands for the drivers that are repeated.
@@ -53,7 +51,7 @@ fn choices<'a>(tests: &[(&'a str, Kind)]) -> [Vec<Option<&'a str>>; 3] {
 
 /// How many seeds from 0 on run each of these commands, which have a template, a name and a kind.
 pub(crate) fn seeds_to_run_all(tests: &[(String, String, Kind)]) -> usize {
-    let templates = BTreeSet::from_iter(tests.iter().map(|(template, ..)| template));
+    let templates = SortedSet::from_iter(tests.iter().map(|(template, ..)| template));
     let rounds = |template: &&String| {
         let own = tests.iter().filter(|test| test.0 == **template);
         choices(&Vec::from_iter(
@@ -78,7 +76,7 @@ pub(super) fn choose(
 
 impl Selection {
     pub(super) fn of_seed(seed: u64, mut tests: Vec<Test>, draws: &mut Stream) -> Selection {
-        let templates = Vec::from_iter(BTreeSet::from_iter(
+        let templates = Vec::from_iter(SortedSet::from_iter(
             tests.iter().map(|test| test.template.clone()),
         ));
         let count = templates.len().max(1) as u64;

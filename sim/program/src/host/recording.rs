@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 use std::hash::{Hash, Hasher};
 use std::rc::Rc;
 
+use netsplit::sorted::SharedSort;
 use netsplit_supervisor::{Directory, Guest, Snapshot};
 
 /// The bounds of one thread's recordings and copies.
@@ -100,7 +101,7 @@ impl Recordings {
         let tracks = &mut *self.tracks.borrow_mut();
         let mut all = Vec::from_iter(tracks.iter().map(|(first, it)| (it.last_use.get(), *first)));
         let mut bytes: u64 = tracks.values().map(|it| it.bytes.get()).sum();
-        all.sort_unstable_by(|one, other| other.cmp(one));
+        all.shared_sort_by(|one, other| other.cmp(one));
         while bytes > MOST_RECORDED_BYTES
             && let Some((_, first)) = all.pop()
         {

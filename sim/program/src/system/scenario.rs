@@ -6,6 +6,7 @@ use std::hash::{BuildHasher, Hasher};
 use std::rc::Rc;
 use std::sync::{Arc, Mutex, PoisonError};
 
+use netsplit::sorted::SharedSort;
 use netsplit::{OpKind, Span};
 use netsplit_testbed::Source;
 use netsplit_testbed::performance::Performance;
@@ -384,7 +385,8 @@ fn complaints(shared: &shared::Run) -> (Option<netsplit::NodeId>, String) {
     let (mut servers, clients): (Vec<_>, Vec<_>) =
         shared.complaints.iter().partition(|it| !it.0.is_client());
     // One that exits again and again keeps the others from getting ready.
-    servers.sort_by_key(|(id, _)| std::cmp::Reverse(shared.exits.get(id).map(|exits| exits.0)));
+    servers
+        .shared_sort_by_key(|(id, _)| std::cmp::Reverse(shared.exits.get(id).map(|exits| exits.0)));
     let complaints = servers
         .iter()
         .take(1)

@@ -3,6 +3,7 @@
 //! A run in which no read shows a write says little. Its requests may be wrong, or its faults may have left no chance. The trial tells
 //! the two apart, so the verdict of a seed depends on no other seed. Most runs prove each operation themselves, and need no trial.
 
+use netsplit::sorted::SharedSort;
 use netsplit::{OpKind, Span};
 use netsplit_testbed::Source;
 use netsplit_testbed::run::Run;
@@ -41,7 +42,7 @@ pub(super) fn writes(system: &Description) -> Vec<&'static str> {
         .operations()
         .filter(|(name, _)| system.used.contains(name));
     let mut writes = Vec::from_iter(used.filter(|it| it.1.kind != OpKind::Read).map(|it| it.0));
-    writes.sort_by_key(|name| *name == "delete");
+    writes.shared_sort_by_key(|name| *name == "delete");
     match (writes.first(), reader(system)) {
         (Some(&"delete"), _) | (_, None) => Vec::new(),
         _ => writes,

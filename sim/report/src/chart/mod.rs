@@ -27,6 +27,8 @@ mod scale;
 use std::fmt;
 use std::ops::RangeInclusive;
 
+use netsplit::sorted::SharedSort;
+
 /// An axis. Its label names the quantity and the unit: `lag (ms)`.
 #[derive(Clone, Debug)]
 pub struct Axis {
@@ -74,7 +76,8 @@ impl Axis {
     pub fn ticks(mut self, ticks: impl IntoIterator<Item = (f64, impl Into<String>)>) -> Axis {
         let ticks = ticks.into_iter().filter(|(at, _)| at.is_finite());
         self.ticks = ticks.map(|(at, name)| (at, name.into())).collect();
-        self.ticks.sort_by(|one, other| one.0.total_cmp(&other.0));
+        self.ticks
+            .shared_sort_by(|one, other| one.0.total_cmp(&other.0));
         self
     }
 }

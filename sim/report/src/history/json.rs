@@ -1,5 +1,6 @@
 //! A result as one line of JSON, with the keys of Elle and Jepsen where they have one.
 
+use netsplit::sorted::SharedSort;
 use netsplit_checkers::{Anomaly, Figure};
 use netsplit_workloads::CheckReport;
 use serde_json::{Map, Value, json};
@@ -24,7 +25,7 @@ pub(super) fn of_report(name: &str, report: &CheckReport, operations: &Operation
     let anomalies = findings.anomalies.iter();
     let anomalies = anomalies.map(|it| (it.name.to_owned(), anomaly(it, operations)));
     let mut names = Vec::from_iter(findings.anomalies.iter().map(|it| it.name));
-    names.sort_unstable();
+    names.shared_sort();
     let figures = findings.figures.iter();
     let figures = figures.filter_map(|(name, it)| Some(((*name).to_owned(), figure(it)?)));
     let [ok, fail, info] = operations.counts();

@@ -1,8 +1,8 @@
 //! Latency over time, by outcome. Operations are counted in cells, so the size of the picture does not grow with the history.
 
-use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
+use netsplit::SortedSet;
 use netsplit::plural::counted;
 
 use super::operations::{Ending, Operations};
@@ -55,7 +55,7 @@ pub(super) fn html(accused: &[usize], operations: &Operations<'_>) -> String {
         }
     }
     let rings = accused.iter().take(MOST_RINGS).map(|it| plot.cell(*it));
-    for (x, y) in BTreeSet::from_iter(rings).into_iter().map(centre) {
+    for (x, y) in SortedSet::from_iter(rings).into_iter().map(centre) {
         let _ = writeln!(svg, "<circle cx=\"{x}\" cy=\"{y}\" r=\"7\"/>");
     }
     let (title, remark) = match plot.has_times {

@@ -1,8 +1,9 @@
 //! Results as one HTML page. It has no script, and loads nothing.
 
-use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
+use netsplit::SortedMap;
+use netsplit::sorted::SharedSort;
 use netsplit_checkers::{Anomaly, Figure};
 use netsplit_workloads::CheckReport;
 
@@ -41,7 +42,7 @@ pub fn page(checked: &[Checked], total: usize) -> String {
 /// The table of histories, the worst first, and their sections.
 fn list(checked: &[Checked]) -> String {
     let mut checked = Vec::from_iter(checked);
-    checked.sort_by_key(|it| std::cmp::Reverse(it.status));
+    checked.shared_sort_by_key(|it| std::cmp::Reverse(it.status));
     let (mut rows, mut sections) = (String::new(), String::new());
     for (number, history) in (1..).zip(checked) {
         let mut name = text(&history.name);
@@ -137,7 +138,7 @@ fn anomaly(anomaly: &Anomaly, operations: &Operations<'_>) -> String {
 
 /// Outcomes and latencies for each name of an operation.
 fn by_function(operations: &Operations<'_>) -> String {
-    let mut functions: BTreeMap<&str, ([usize; 3], Vec<u64>)> = BTreeMap::new();
+    let mut functions: SortedMap<&str, ([usize; 3], Vec<u64>)> = SortedMap::new();
     for index in 0..operations.len() {
         let name = operations.get(index).map_or("", |it| it.f);
         let ((counts, latencies), ending) =

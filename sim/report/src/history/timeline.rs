@@ -2,8 +2,10 @@
 //!
 //! Time runs down the page and is not to scale, so a transaction has room for its text however short it was.
 
-use std::collections::BTreeSet;
 use std::fmt::Write as _;
+
+use netsplit::SortedSet;
+use netsplit::sorted::SharedSort;
 
 use super::operations::{Ending, Operations};
 use super::{duration, legend, text};
@@ -17,7 +19,7 @@ const MOST_PROCESSES: usize = 5;
 
 /// The timeline around these operations.
 pub(super) fn html(accused: &[usize], operations: &Operations<'_>) -> String {
-    let mut seen = BTreeSet::new();
+    let mut seen = SortedSet::new();
     let all = Vec::from_iter(accused.iter().copied().filter(|it| seen.insert(*it)));
     let accused = &all[..all.len().min(MOST_ACCUSED)];
     if accused.is_empty() {
@@ -96,7 +98,7 @@ fn with_neighbours(accused: &[usize], operations: &Operations<'_>) -> Vec<usize>
         others.truncate(candidates);
     }
     others.sort_unstable();
-    let mut processes = BTreeSet::from_iter(accused.iter().map(|it| operations.process(*it)));
+    let mut processes = SortedSet::from_iter(accused.iter().map(|it| operations.process(*it)));
     let has_column = |index: &usize| {
         let process = operations.process(*index);
         processes.contains(&process)
@@ -104,7 +106,7 @@ fn with_neighbours(accused: &[usize], operations: &Operations<'_>) -> Vec<usize>
     };
     let others = others.into_iter().map(|it| it.1).filter(has_column);
     let mut shown = Vec::from_iter(others.take(MOST_OTHERS).chain(accused.iter().copied()));
-    shown.sort_unstable_by_key(|it| (operations.positions(*it).0, *it));
+    shown.shared_sort_by_key(|it| (operations.positions(*it).0, *it));
     shown
 }
 
@@ -125,7 +127,7 @@ fn columns(shown: &[usize], operations: &Operations<'_>) -> Vec<Vec<usize>> {
             None => columns.push(vec![index]),
         }
     }
-    columns.sort_by_key(|column| {
+    columns.shared_sort_by_key(|column| {
         let process = operations.process(column[0]);
         (process.len(), process)
     });

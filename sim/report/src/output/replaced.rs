@@ -1,11 +1,11 @@
 //! Files that an output replaces. Each is kept beside the new one, unless it is empty or has the same content.
 
-use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 
+use netsplit::SortedMap;
 use netsplit_format::text::Text;
 
 use super::{lock, stdout};
@@ -14,7 +14,7 @@ use super::{lock, stdout};
 const HEAD_BYTES: u64 = 1024;
 
 /// The placeholders that this command has written, by their file.
-static PLACEHOLDERS: Mutex<BTreeMap<PathBuf, Placeholder>> = Mutex::new(BTreeMap::new());
+static PLACEHOLDERS: Mutex<SortedMap<PathBuf, Placeholder>> = Mutex::new(SortedMap::new());
 
 /// Text that stands in a file until its report is ready. Only the report shows whether the former file has to be kept.
 struct Placeholder {

@@ -2,6 +2,7 @@
 
 use std::fmt::Write as _;
 
+use netsplit::sorted::SharedSort;
 use netsplit::{SortedMap, SortedSet};
 
 use super::accusation::Accusation;
@@ -40,7 +41,7 @@ pub(super) fn text(accusation: &Accusation, steps: &Steps) -> String {
 
 fn bytes(accusation: &Accusation, steps: &Steps) -> String {
     let mut numbers = accusation.operations.clone();
-    numbers.sort_unstable();
+    numbers.shared_sort();
     let mut text = String::new();
     for number in &numbers[numbers.len().saturating_sub(OPERATIONS_WITH_BYTES)..] {
         // The first ones may be those of a login.
@@ -92,7 +93,7 @@ fn lost_writes(accusation: &Accusation, steps: &Steps) -> String {
     }
     let mut text = String::new();
     for (server, writes) in by_server.iter_mut() {
-        writes.sort_unstable();
+        writes.shared_sort();
         let _ = writeln!(
             text,
             "    {} that {server} acknowledged:",

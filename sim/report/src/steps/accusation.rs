@@ -6,6 +6,7 @@
 
 use std::ops::Range;
 
+use netsplit::sorted::SharedSort;
 use netsplit::{OpId, SortedMap, Violation};
 use netsplit_testbed::run::Run;
 
@@ -98,7 +99,7 @@ impl Accusation {
     fn first_write(&self, steps: &Steps) -> Option<u64> {
         let mut answered = self.operations.clone();
         answered.retain(|it| steps.operations[it].server.is_some());
-        answered.sort_by_key(|it| steps.operations[it].ended.as_ref().map(|it| it.0));
+        answered.shared_sort_by_key(|it| steps.operations[it].ended.as_ref().map(|it| it.0));
         let missed = answered
             .iter()
             .rev()
@@ -133,7 +134,7 @@ impl Accusation {
         // Every power loss takes some bytes that were written just before. Those cannot have held an earlier write.
         let acknowledged = self.acknowledged(steps);
         losses.retain(|it| !steps.all[*it].is_partial || steps.all[*it].undoes <= acknowledged);
-        losses.sort_by_key(|it| {
+        losses.shared_sort_by_key(|it| {
             steps.all[*it]
                 .undoes
                 .map_or(usize::MAX, |it| it.abs_diff(write))

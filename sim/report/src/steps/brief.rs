@@ -1,9 +1,10 @@
 //! A violation in a few lines: its operations as bars, and the last steps of the accused server.
 
-use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::sync::Mutex;
 
+use netsplit::SortedMap;
+use netsplit::sorted::SharedSort;
 use netsplit::violation::{Cited, Mention};
 use netsplit_testbed::run::{Run, Runnable};
 use netsplit_testbed::world::runtime::Backend;
@@ -23,7 +24,7 @@ const MOST_OPERATIONS: usize = 6;
 const MOST_EVENTS: u64 = 500_000;
 
 /// The briefs that a [`witness`](super::witness) has made, by the text of the scenario and the seed.
-static KEPT: Mutex<BTreeMap<(String, u64), Brief>> = Mutex::new(BTreeMap::new());
+static KEPT: Mutex<SortedMap<(String, u64), Brief>> = Mutex::new(SortedMap::new());
 
 /// The evidence of the first violation of a run.
 #[derive(Clone)]
@@ -143,13 +144,13 @@ fn bars(rows: &mut [(u64, String)], steps: &Steps) -> String {
             operation.ended.as_ref().filter(is_known).map(|it| it.0),
         )
     };
-    rows.sort_by_key(|(number, _)| ends(number).0);
+    rows.shared_sort_by_key(|(number, _)| ends(number).0);
     let mut order = Vec::from_iter(
         rows.iter()
             .flat_map(|(it, _)| [Some(ends(it).0), ends(it).1])
             .flatten(),
     );
-    order.sort_unstable();
+    order.shared_sort();
     let column = |step: usize| order.partition_point(|it| *it < step) * COLUMN;
     let texts = Vec::from_iter(
         rows.iter()

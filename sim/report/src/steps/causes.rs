@@ -6,6 +6,7 @@
 
 use std::fmt::Write as _;
 
+use netsplit::sorted::SharedSort;
 use netsplit::{SortedMap, SortedSet, Violation};
 use netsplit_testbed::world::RECOVERS;
 
@@ -164,7 +165,7 @@ impl Causes {
         past.iter()
             .for_each(|it| *counts.entry(form(&steps.all[*it])).or_default() += 1);
         // Steps with effects come before those without. Then rare events and forms come first, and of the others the late ones.
-        ranked.sort_by_cached_key(|(reason, index)| {
+        ranked.shared_sort_by_key(|(reason, index)| {
             let step = &steps.all[*index];
             let is_rated = matches!(reason, Reason::Noted | Reason::Novel);
             let often = if is_rated { counts[&form(step)] } else { 0 };
@@ -178,7 +179,7 @@ impl Causes {
         });
         let groups = ranked.chunk_by(|one, next| one.0 == next.0);
         let mut places = Vec::from_iter(groups.flat_map(|group| group.iter().enumerate()));
-        places.sort_by_key(|(place, (reason, _))| *place >= reason.share());
+        places.shared_sort_by_key(|(place, (reason, _))| *place >= reason.share());
         let telling = ranked.iter().filter(|it| it.0 < Reason::Routine).count();
         let count = if is_complete {
             telling.max(SHOWN)
@@ -186,7 +187,7 @@ impl Causes {
             SHOWN
         };
         let mut shown = Vec::from_iter(places.iter().take(count).map(|(_, it)| it.1));
-        shown.sort_unstable();
+        shown.shared_sort();
         Causes {
             left_out: ranked.len() - shown.len(),
             shown,
@@ -277,7 +278,7 @@ fn path(accused: &Accused, steps: &Steps) -> Vec<usize> {
     for last in accused.last_steps.iter().take(2) {
         path.extend(chain(*last, steps).take(CHAIN));
     }
-    path.sort_unstable();
+    path.shared_sort();
     path.dedup();
     path
 }

@@ -1,5 +1,6 @@
 //! The steps of the operations and servers that a violation is about.
 
+use netsplit::sorted::SharedSort;
 use netsplit::{Span, Violation, ViolationKind};
 use netsplit_testbed::world::RECOVERS;
 
@@ -42,7 +43,7 @@ impl Accused {
             .iter()
             .filter_map(|it| steps.operations[it].ended.as_ref());
         let mut answers = Vec::from_iter(ended.flat_map(|it| &steps.all[it.0].causes).copied());
-        answers.sort_unstable_by(|a, b| b.cmp(a));
+        answers.shared_sort_by(|a, b| b.cmp(a));
         let last_of = |node: &str| {
             steps.all[..end]
                 .iter()
@@ -51,7 +52,7 @@ impl Accused {
         let servers = evidence.nodes.iter().filter(|node| !node.is_client());
         let mut named = Vec::from_iter(servers.filter_map(|node| last_of(&node.to_string())));
         // An invariant is checked behind the step that breaks it. A bound passes between steps, and the last of them means nothing.
-        named.sort_by_key(|it| {
+        named.shared_sort_by_key(|it| {
             let step = &steps.all[*it];
             step.number != steps.all[end - 1].number || violation.at.since(step.at) >= TICK
         });

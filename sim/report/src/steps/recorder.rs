@@ -1,9 +1,8 @@
 //! Recording of [`Steps`] from the journal of a run.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 
-use netsplit::{NodeId, OpId, Time};
+use netsplit::{NodeId, OpId, SortedMap, Time};
 use netsplit_testbed::journal::{
     Detail, Fate, Message, MessageId, Observation, Observed, Observer,
 };
@@ -59,15 +58,15 @@ struct Recorder {
     /// Place in the code of the next line.
     source: Option<String>,
     /// The last step of each node, and the last that affects no single node.
-    latest: BTreeMap<Option<NodeId>, usize>,
+    latest: SortedMap<Option<NodeId>, usize>,
     /// Steps whose writes are not flushed yet, by node.
-    writers: BTreeMap<NodeId, Vec<usize>>,
+    writers: SortedMap<NodeId, Vec<usize>>,
     /// By node and file: the steps that have changed it, each with its bytes unless it has changed the name.
-    changes: BTreeMap<(NodeId, String), Vec<Change>>,
+    changes: SortedMap<(NodeId, String), Vec<Change>>,
     /// The last operation of each client.
-    open: BTreeMap<NodeId, OpId>,
+    open: SortedMap<NodeId, OpId>,
     /// The step that has sent each message under way, and the kind of the message.
-    under_way: BTreeMap<MessageId, (usize, String)>,
+    under_way: SortedMap<MessageId, (usize, String)>,
 }
 
 impl Observer for Recorder {

@@ -10,6 +10,8 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 use std::{env, fs, thread};
 
+use netsplit::sorted::SharedSort;
+
 /// The variable that names one seed, or a range such as `0..1000`.
 const SEED_VARIABLE: &str = "NETSPLIT_SEED";
 const FOLDER: &str = "netsplit-regressions";
@@ -79,7 +81,7 @@ impl Place {
             ))
         };
         let mut files = Vec::from_iter(entries.filter_map(with_seed));
-        files.sort_unstable();
+        files.shared_sort();
         files
     }
 

@@ -1,9 +1,9 @@
 //! Recording of a run for its page, from its journal.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use netsplit::NodeId;
+use netsplit::sorted::SharedSort;
+use netsplit::{NodeId, SortedMap};
 use netsplit_testbed::journal::{self, Detail, Fate, MessageId, Observation, Observed, Observer};
 use serde::{Serialize, Serializer};
 
@@ -39,19 +39,19 @@ pub(super) struct Recording {
     #[serde(skip)]
     source: Option<usize>,
     #[serde(skip)]
-    nodes: BTreeMap<NodeId, usize>,
+    nodes: SortedMap<NodeId, usize>,
     /// Index of each node's latest state.
     #[serde(skip)]
-    latest: BTreeMap<usize, usize>,
+    latest: SortedMap<usize, usize>,
     /// Index of each message that is under way.
     #[serde(skip)]
-    under_way: BTreeMap<MessageId, usize>,
+    under_way: SortedMap<MessageId, usize>,
 }
 
 /// Texts that are stored once and referred to by index.
 #[derive(Default)]
 pub(super) struct Texts {
-    numbers: BTreeMap<Arc<str>, usize>,
+    numbers: SortedMap<Arc<str>, usize>,
     pub(super) all: Vec<Arc<str>>,
 }
 
@@ -160,7 +160,7 @@ impl Recording {
 
     /// Kinds of messages in this run and another, the most frequent first.
     pub(super) fn kinds_with<'a>(&'a self, other: &'a Recording) -> Vec<&'a str> {
-        let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
+        let mut counts: SortedMap<&str, usize> = SortedMap::new();
         for run in [self, other] {
             for (number, kind) in run.kinds.all.iter().enumerate() {
                 *counts.entry(kind).or_default() +=
@@ -168,7 +168,7 @@ impl Recording {
             }
         }
         let mut kinds: Vec<&str> = counts.keys().copied().collect();
-        kinds.sort_by_key(|kind| std::cmp::Reverse(counts[kind]));
+        kinds.shared_sort_by_key(|kind| std::cmp::Reverse(counts[kind]));
         kinds
     }
 

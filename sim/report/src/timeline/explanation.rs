@@ -4,6 +4,7 @@
 use std::cmp::Reverse;
 use std::ops::RangeInclusive;
 
+use netsplit::sorted::SharedSort;
 use netsplit::{SortedSet, Span, Violation};
 use netsplit_testbed::run::{Run, Runnable};
 use netsplit_testbed::world::probe::{Probe, States};
@@ -181,7 +182,7 @@ fn lost_writes(accusation: &Accusation, steps: &Steps) -> Vec<LostWrite> {
         })
     });
     let mut lost = Vec::from_iter(lost);
-    lost.sort_by_key(|write| write.at);
+    lost.sort_by_number(|write| write.at);
     lost
 }
 

@@ -1,8 +1,6 @@
 //! Data of the plots over time: latency, throughput, lag and backlog. Times are in microseconds.
 
-use std::collections::BTreeMap;
-
-use netsplit::{Outcome, Time};
+use netsplit::{Outcome, SortedMap, Time};
 use netsplit_testbed::performance::{AckedWrite, Performance, TimedOperation};
 use serde::Serialize;
 
@@ -120,7 +118,7 @@ fn point(from: Time, until: Option<Time>) -> Point {
 }
 
 fn largest_backlogs(writes: &[AckedWrite], grid: Grid) -> Vec<u32> {
-    let mut changes: BTreeMap<u64, i32> = BTreeMap::new();
+    let mut changes: SortedMap<u64, i32> = SortedMap::new();
     for write in writes {
         *changes.entry(micros(write.acked)).or_default() += 1;
         if let Some(spread) = write.spread {

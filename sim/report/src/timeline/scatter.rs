@@ -3,8 +3,8 @@
 //! Beyond the limit the plot is divided into cells, and each series keeps the slowest point of each cell. A sample would lose the
 //! outliers, and a mean would fill the gaps; here every place that had a point still has one.
 
-use std::collections::BTreeMap;
-
+use netsplit::SortedMap;
+use netsplit::sorted::SharedSort;
 use serde::Serialize;
 
 /// Largest number of points of a plot, unless it has so many series that the coarsest cells give more.
@@ -50,7 +50,7 @@ pub(super) struct Scatter {
 impl Scatter {
     /// Plot of points in the order of time, each with its kind and outcome.
     pub(super) fn of<'a>(points: impl Iterator<Item = (&'a str, &'static str, Point)>) -> Scatter {
-        let (mut all, mut last) = (BTreeMap::<_, Vec<Point>>::new(), 0);
+        let (mut all, mut last) = (SortedMap::<_, Vec<Point>>::new(), 0);
         for (kind, outcome, point) in points {
             all.entry((kind, outcome)).or_default().push(point);
             last = point.0;
@@ -80,7 +80,7 @@ impl Scatter {
 fn slowest_of_cells(points: &[Point], width: u64, rows: u64) -> Vec<Point> {
     let mut kept = Vec::new();
     for column in points.chunk_by(|a, b| a.0 / width == b.0 / width) {
-        let mut cells = BTreeMap::new();
+        let mut cells = SortedMap::new();
         for &Point(at, took, count) in column {
             let row = took.map(|took| row(took, rows));
             let cell = cells.entry(row).or_insert(Point(at, took, 0));
@@ -91,7 +91,7 @@ fn slowest_of_cells(points: &[Point], width: u64, rows: u64) -> Vec<Point> {
         }
         kept.extend(cells.into_values());
     }
-    kept.sort_by_key(|point| point.0);
+    kept.sort_by_number(|point| point.0);
     kept
 }
 

@@ -1,9 +1,8 @@
 //! Limit for the size of a page: of a long run it holds the events around the violation and the faults one by one, and an
 //! outline of the rest.
 
-use std::collections::BTreeMap;
-
-use netsplit::Time;
+use netsplit::sorted::SharedSort;
+use netsplit::{SortedMap, Time};
 use netsplit_testbed::run::Run;
 
 use super::super::TimeRange;
@@ -111,7 +110,7 @@ impl Recording {
     /// Keeps the last state of each node in each step that is not held.
     fn thin_states(&mut self, grid: Grid, is_held: impl Fn(u64) -> bool) {
         let mut thinned: Vec<NodeState> = Vec::new();
-        let mut latest = BTreeMap::new();
+        let mut latest = SortedMap::new();
         for state in std::mem::take(&mut self.states) {
             if is_held(state.0) {
                 thinned.push(state);
@@ -126,18 +125,18 @@ impl Recording {
                 }
             }
         }
-        thinned.sort_by_key(|state| state.0);
+        thinned.sort_by_number(|state| state.0);
         self.states = thinned;
     }
 
     /// Keeps the rarest note of each node in each step that is not held. Accesses to disks and timers are left out there.
     fn thin_marks(&mut self, grid: Grid, is_held: impl Fn(u64) -> bool) {
         let kinds: Vec<String> = self.texts.all.iter().map(|text| kind(text)).collect();
-        let mut frequencies: BTreeMap<&str, usize> = BTreeMap::new();
+        let mut frequencies: SortedMap<&str, usize> = SortedMap::new();
         for mark in &self.marks {
             *frequencies.entry(&kinds[mark.3]).or_default() += 1;
         }
-        let mut rarest: BTreeMap<_, (usize, usize)> = BTreeMap::new();
+        let mut rarest: SortedMap<_, (usize, usize)> = SortedMap::new();
         for (place, Mark(at, node, part, text, _)) in self.marks.iter().enumerate() {
             if !is_held(*at) && matches!(*part, "note" | "world") {
                 let this = (frequencies[&*kinds[*text]], place);
@@ -175,7 +174,7 @@ impl Subject {
         let until = range.until.map_or(ended, micros).min(ended);
         let violations = run.violations.iter().flat_map(|violation| {
             let mut named = recording.beginnings(&violation.evidence);
-            named.sort_unstable_by(|a, b| b.cmp(a));
+            named.shared_sort_by(|a, b| b.cmp(a));
             named.push(micros(violation.at));
             named
         });
@@ -206,7 +205,7 @@ impl Subject {
         let mut steps: Vec<usize> = (grid.place(first)..=grid.place(last)).collect();
         // The step of a livelock would leave no room for its cause.
         steps.retain(|place| costs[*place] <= most);
-        steps.sort_by_key(distance);
+        steps.shared_sort_by_key(distance);
         let mut room = most;
         let fits = |place: &usize| match room.checked_sub(costs[*place]) {
             Some(rest) => {

@@ -7,6 +7,7 @@
 
 use std::cell::Cell;
 
+use netsplit::sorted::SharedSort;
 use netsplit_testbed::modes::{self, AnyMode};
 use netsplit_testbed::performance::PerformanceBounds;
 use netsplit_testbed::run::{Run, Runnable};
@@ -239,7 +240,7 @@ fn rarest_events(scenario: &dyn Runnable, run: &Run) -> Vec<String> {
     let allowed = (0..run.notes.len()).filter(|kind| !scenario.never().contains(kind));
     let counts = allowed.map(|kind| (&run.notes[kind], &scenario.notes()[kind]));
     let mut events: Vec<_> = counts.filter(|(count, _)| **count > 0).collect();
-    events.sort_by_key(|(count, _)| **count);
+    events.shared_sort_by_key(|(count, _)| **count);
     events.truncate(REQUIRED_EVENTS);
     events
         .into_iter()

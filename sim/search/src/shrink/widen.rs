@@ -11,6 +11,7 @@ use std::fmt;
 use std::ops::{ControlFlow, Range};
 use std::path::{Path, PathBuf};
 
+use netsplit::sorted::SharedSort;
 use netsplit::{Span, SpanRange};
 use netsplit_testbed::modes;
 use netsplit_testbed::scenario::Source;
@@ -265,7 +266,7 @@ impl Shrinker<'_> {
                     );
                 }
             }
-            candidates.sort_by_key(|it| std::cmp::Reverse(it.score()));
+            candidates.shared_sort_by_key(|it| std::cmp::Reverse(it.score()));
             first += seeds;
         }
         candidates

@@ -8,6 +8,7 @@ use std::ops::Range;
 
 use hashbrown::HashMap;
 use netsplit::kv::{Key, Request, Value, ValueList};
+use netsplit::sorted::SharedSort;
 use netsplit::{NodeId, SortedMap, Span, Time};
 use rustc_hash::FxBuildHasher;
 
@@ -16,7 +17,6 @@ use netsplit_checkers::fault_log::FaultLog;
 use netsplit_checkers::history::AnyHistory;
 use netsplit_checkers::profile::{CheckedOperations, CheckerProfile, Property};
 use netsplit_checkers::service_registry::{RegistryHistory, RegistryRead};
-use netsplit_checkers::sort::SortByNumber;
 use netsplit_checkers::{Call, Checkers};
 
 /// Writes and reads of one key, each with its position in the order of the key.

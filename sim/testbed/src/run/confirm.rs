@@ -1,7 +1,8 @@
 //! Failures that do not count, since the simulation may be at fault for them.
 
-use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
+
+use netsplit::SortedSet;
 
 use super::Run;
 use crate::journal::Listeners;
@@ -27,7 +28,7 @@ impl Run {
     /// Makes a failure unknown unless a second run takes the same course. That run is in no trace.
     pub fn confirm(&mut self, again: impl FnOnce() -> Run) {
         /// The digests of the failures that have been confirmed. Reports repeat a run several times, to show it.
-        static CONFIRMED: Mutex<BTreeSet<u64>> = Mutex::new(BTreeSet::new());
+        static CONFIRMED: Mutex<SortedSet<u64>> = Mutex::new(SortedSet::new());
         let confirmed = || CONFIRMED.lock().unwrap_or_else(PoisonError::into_inner);
         if self.violations.is_empty() || confirmed().contains(&self.digest) {
             return;

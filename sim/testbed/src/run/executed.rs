@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 use std::time::SystemTime;
 
+use netsplit::SortedMap;
 use rustc_hash::FxHasher;
 use serde::{Deserialize, Serialize};
 
@@ -20,7 +21,7 @@ type Version = (PathBuf, u64, SystemTime);
 
 /// A hash of the contents of a file. A sweep asks after each run, so each version is read once.
 pub fn hash_of(path: &Path) -> io::Result<u64> {
-    static KNOWN: Mutex<BTreeMap<Version, u64>> = Mutex::new(BTreeMap::new());
+    static KNOWN: Mutex<SortedMap<Version, u64>> = Mutex::new(SortedMap::new());
     let metadata = path.metadata()?;
     if !metadata.is_file() {
         return Err(io::ErrorKind::InvalidInput.into());
@@ -91,7 +92,7 @@ impl AllExecuted {
         fn name(path: &str) -> &str {
             path.rsplit('/').next().unwrap_or(path)
         }
-        let mut counts = BTreeMap::<&str, u32>::new();
+        let mut counts = SortedMap::<&str, u32>::new();
         (run.0.keys()).for_each(|path| *counts.entry(name(path)).or_default() += 1);
         for (path, hash) in &run.0 {
             let only_name = Some(name(path)).filter(|it| counts[it] == 1);

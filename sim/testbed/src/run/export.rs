@@ -5,6 +5,7 @@
 
 use netsplit::kv::{self, Key, KvCall};
 use netsplit::mode::{LogCall, LogOp, RegistryCall};
+use netsplit::sorted::SharedSort;
 use netsplit::{Mode, NodeId, Outcome, SortedMap};
 use serde_json::{Value, json};
 
@@ -12,7 +13,6 @@ use crate::scenario::Scenario;
 use netsplit_checkers::Checkers;
 use netsplit_checkers::history::{Exchange, History, Moment};
 use netsplit_checkers::profile::CheckedOperations;
-use netsplit_checkers::sort::SortByNumber;
 use netsplit_histories::json_lines;
 
 /// What an event of a history says of its operation.

@@ -1,6 +1,7 @@
 //! From the result of a world to a [`Run`]: the checks of its guarantees and of what its scenario expects, and its figures.
 
 use netsplit::plural::counted;
+use netsplit::sorted::SharedSort;
 use netsplit::{Mode, NodeId, Span, Time, Violation, counterexample};
 
 use super::tested::{self, GuaranteeCount, OperationCount, Tested};
@@ -182,7 +183,7 @@ fn judge(
     await_views(setup, result);
     // A server that has lost its data often fails to recover too, much later.
     if mode.hosts_programs && !result.violations.is_sorted_by_key(|it| it.at) {
-        result.violations.sort_by_key(|it| it.at);
+        result.violations.shared_sort_by_key(|it| it.at);
         result.cause.clear();
     }
     if let Some(first) = result

@@ -5,6 +5,7 @@
 
 use std::ops::Range;
 
+use netsplit::sorted::SharedSort;
 use netsplit::{NodeId, OpKind, Span, Time, Violation, counterexample};
 use netsplit_checkers::fault_log::Scope;
 use netsplit_checkers::history::Header;
@@ -147,7 +148,7 @@ impl Requests<'_> {
                 .filter(|it| phase.contains(it))
                 .chain([phase.start, phase.end]),
         );
-        changes.sort_unstable();
+        changes.shared_sort();
         let of_kind =
             |is_read| {
                 let kind = |it: &Header| self.setup.workload.kinds[usize::from(it.operation)];

@@ -3,6 +3,7 @@
 //! A mode says only which guarantees it gives. The cause and the remedy are found by asking it again with other options, so they
 //! cannot disagree with its code.
 
+use netsplit::sorted::SharedSort;
 use netsplit::{Config, Mode};
 use serde::Deserialize;
 use serde_json::Value;
@@ -65,7 +66,7 @@ pub(super) fn of<M: Mode>(config: &Config<M>) -> Vec<DisabledGuarantee> {
         let operations = M::OPERATIONS.iter();
         requests = operations.map(|it| (it.request)(config, SAMPLE)).collect();
     });
-    names.sort_unstable();
+    names.shared_sort();
     names.dedup();
     let json = |it: &Config<M>| serde_json::to_value(&it.options).unwrap_or_default();
     let disabled = |name: &'static str| {

@@ -1,6 +1,7 @@
 //! Warnings for scenarios that cannot test what they say: faults that do not fit into the fault phase or affect nothing, and
 //! systems that do not even work without faults.
 
+use netsplit::sorted::SharedSort;
 use netsplit::{AnswerTimeout, Conditions, NodeId, Span, SpanRange};
 use netsplit_format::file::NetworkFile;
 use netsplit_format::options;
@@ -156,7 +157,7 @@ impl Validator<'_> {
             let round_trip =
                 |other: &NodeId| network.between_zones(zone, self.zones.of(*other)).min() * 2;
             let mut all: Vec<Span> = others.map(round_trip).collect();
-            all.sort_unstable();
+            all.shared_sort();
             all.get(answers.checked_sub(1)?).copied()
         };
         among.iter().filter_map(to_all).min()

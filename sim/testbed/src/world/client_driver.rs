@@ -7,6 +7,7 @@
 
 mod closing;
 
+use netsplit::sorted::SharedSort;
 use netsplit::{Counterexample, NodeId, OpId, OpKind, SortedMap, Span, Time, ViolationKind};
 
 use self::closing::Closing;
@@ -458,7 +459,7 @@ impl Environment<'_> {
         let mut waits: Vec<_> = (clients.zip(&self.clients.attempted))
             .filter_map(|((id, open), at)| open.as_ref().map(|(op, _)| (*at, id, op)))
             .collect();
-        waits.sort_by_key(|(at, ..)| *at);
+        waits.shared_sort_by_key(|(at, ..)| *at);
         waits.truncate(3);
         let stuck = waits.iter().map(|(_, _, op)| **op).collect();
         let waits = waits.into_iter().map(|(at, id, op)| match at {

@@ -1,5 +1,6 @@
 //! Converted operations for the checkers that take a list of them.
 
+use netsplit::sorted::SharedSort;
 use netsplit_checkers::{Findings, Names, Operation, Outcome};
 use netsplit_histories::Stamp;
 
@@ -33,7 +34,7 @@ impl<I, O> Converted<I, O> {
         names: &dyn Names,
         check: impl FnOnce(&[Operation<I, O>], &dyn Names) -> Findings,
     ) -> Findings {
-        self.0.sort_by_key(|(index, _)| *index);
+        self.0.sort_by_number(|(index, _)| *index as u64);
         let (indices, operations): (Vec<usize>, Vec<_>) = self.0.into_iter().unzip();
         let mut findings = check(
             &operations,

@@ -3,8 +3,8 @@
 use std::fmt::Write;
 
 use netsplit::plural::counted;
+use netsplit::sorted::SharedSort;
 use netsplit_checkers::Findings;
-use netsplit_checkers::sort::SortByNumber;
 use netsplit_format::source::Source;
 use netsplit_histories::{Operation, RecordedHistory, short};
 

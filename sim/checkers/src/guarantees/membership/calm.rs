@@ -1,5 +1,6 @@
 //! Calm periods of a run: no fault is active but that servers are down or paused, and these stay the same.
 
+use netsplit::sorted::SharedSort;
 use netsplit::{NodeId, SortedSet, Span, Time};
 
 use super::Terms;
@@ -52,7 +53,7 @@ impl Timeline {
                 _ => timeline.disturbances.push(period),
             }
         }
-        timeline.deaths.sort_unstable();
+        timeline.deaths.shared_sort();
         timeline.deaths.dedup_by(|(server, next), (same, last)| {
             let touches = server == same && next.0 <= last.1;
             if touches {
@@ -73,7 +74,7 @@ impl Timeline {
                 timeline.departures.push((server, period));
             }
         }
-        timeline.departures.sort_unstable();
+        timeline.departures.shared_sort();
         timeline
     }
 
@@ -86,7 +87,7 @@ impl Timeline {
         changes.extend([Time::ZERO, end]);
         let changes = Vec::from_iter(changes.into_iter().filter(|at| *at <= end));
         let mut disturbances = self.disturbances.clone();
-        disturbances.sort_unstable();
+        disturbances.shared_sort();
         let mut disturbances = disturbances.into_iter().peekable();
         let (mut disturbed_until, mut all) = (Time::ZERO, Vec::new());
         for (&from, &until) in changes.iter().zip(changes.iter().skip(1)) {

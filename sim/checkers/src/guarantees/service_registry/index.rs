@@ -7,12 +7,12 @@ use std::sync::Arc;
 
 use hashbrown::HashMap;
 use netsplit::kv::{Key, Value};
+use netsplit::sorted::SharedSort;
 use netsplit::{NodeId, SortedMap, Time};
 use rustc_hash::FxBuildHasher;
 
 use super::{RegistryHistory, RegistryRead, RegistryUpdate};
 use crate::fault_log::FaultLog;
-use crate::sort::SortByNumber;
 
 /// An update with its numbers.
 #[derive(Clone, Copy)]

@@ -8,11 +8,11 @@ use std::cmp::Reverse;
 use std::rc::Rc;
 
 use netsplit::kv::{Key, Value};
+use netsplit::sorted::SharedSort;
 use netsplit::{SortedMap, Span};
 
 use super::{LogAppend, LogRead};
 use crate::history::Moment;
-use crate::sort::SortByNumber;
 
 /// The branches of each log, by timeline and then the longest first. Without a violation a timeline has one.
 pub(crate) struct Branches<'a>(SortedMap<Key, Vec<Branch<'a>>>);

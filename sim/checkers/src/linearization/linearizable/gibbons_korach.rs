@@ -21,10 +21,11 @@
 //! A write of unknown outcome has no return. If no read observed it, its zone is backward and has no end, so it lies
 //! inside none. Otherwise the first read that returned it gives `f`.
 
+use netsplit::sorted::SharedSort;
+
 use super::Calls;
 use super::history::{KeyEvidence, KeyHistory, KeyResult, Version};
 use crate::Call;
-use crate::sort::SortByNumber;
 
 /// A forward zone and its version.
 #[derive(Clone, Copy)]

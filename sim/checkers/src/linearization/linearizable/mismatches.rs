@@ -2,6 +2,7 @@
 
 use netsplit::SortedMap;
 use netsplit::kv::{Request, Response, Value};
+use netsplit::sorted::SharedSort;
 
 use super::Calls;
 use crate::Call;
@@ -19,7 +20,7 @@ pub(super) fn expected(call: &Call) -> Option<Option<Value>> {
 /// An attempt without a response lasts until the next call of its client. So a mismatch that is excused is so in each prefix too.
 pub(super) fn judged(calls: Calls<'_>, indices: &[u32]) -> Vec<u32> {
     let mut indices = indices.to_vec();
-    indices.sort_by_cached_key(|index| calls.get(*index).invoked);
+    indices.sort_by_number(|index| calls.get(*index).invoked);
     let (mut next_calls, mut attempts, mut spans) = (SortedMap::new(), Vec::new(), Vec::new());
     for &index in indices.iter().rev() {
         let call = calls.get(index);

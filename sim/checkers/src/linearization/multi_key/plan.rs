@@ -2,6 +2,8 @@
 
 use std::rc::Rc;
 
+use netsplit::sorted::SharedSort;
+
 use super::{Call, Effect, spend};
 use crate::util::Map;
 
@@ -55,7 +57,7 @@ impl<'a> Plan<'a> {
         let mut done: Vec<_> = (calls.iter())
             .filter_map(|it| Some((it.returned?, it)))
             .collect();
-        done.sort_by_key(|it| it.0);
+        done.sort_by_number(|it| it.0);
         let mut open = vec![Vec::new(); done.len()];
         for (rank, (_, call)) in done.iter().enumerate() {
             let first = done.partition_point(|it| it.0 < call.invoked);
@@ -133,7 +135,7 @@ fn pools<'a>(calls: &'a [Call], done: &[(u64, &Call)]) -> Vec<Pool<'a>> {
         last_reads.extend(call.effect.reads.iter().map(|&read| (read, *returned)));
     }
     let mut unknown: Vec<&Call> = calls.iter().filter(|it| it.returned.is_none()).collect();
-    unknown.sort_by_key(|it| it.invoked);
+    unknown.sort_by_number(|it| it.invoked);
     for call in &unknown {
         last_reads.extend(call.effect.reads.iter().map(|&read| (read, u64::MAX)));
     }

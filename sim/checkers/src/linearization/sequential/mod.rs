@@ -5,6 +5,7 @@ use std::fmt;
 use std::hash::{Hash, Hasher};
 
 use netsplit::sequential::ModelState;
+use netsplit::sorted::SharedSort;
 use netsplit::violation::Mention;
 use netsplit::{Counterexample, NodeId, OpId, Subject, counterexample};
 
@@ -141,7 +142,9 @@ fn check_object(model: &dyn Model, calls: &[&RecordedCall<'_>], budget: &mut u64
                 let last = taken.rfind(|call| call.is_answered());
                 // The evidence names only a few. Those that the model has rejected come first, by their responses.
                 let mut open: Vec<usize> = events.open().collect();
-                open.sort_by_key(|call| (predecessors.block(*call, &done), calls[*call].returned));
+                open.shared_sort_by_key(|call| {
+                    (predecessors.block(*call, &done), calls[*call].returned)
+                });
                 let open: Vec<_> = open.into_iter().map(|call| calls[call]).collect();
                 deepest = Some((missing, evidence(last, &open, !order.is_empty())));
             }

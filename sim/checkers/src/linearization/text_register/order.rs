@@ -15,9 +15,9 @@
 //!   change places.
 
 use netsplit::SortedSet;
+use netsplit::sorted::SharedSort;
 
 use super::register_op::{Effect, RegisterOp, Values};
-use crate::sort::SortByNumber;
 
 /// The approximate memory limit of the search, in bytes.
 const MEMORY_LIMIT: usize = 1 << 28;

@@ -5,6 +5,8 @@
 
 use std::collections::BTreeMap;
 
+use netsplit::sorted::SharedSort;
+
 use super::{Input, Options, Output};
 use crate::models::subset_sums::SubsetSums;
 use crate::util::{counted, done};
@@ -172,12 +174,12 @@ impl Books {
         }
         // The transfers of one account come in a row, since its balance then decides them.
         let mut order = Vec::from_iter(self.accounts.iter().filter(|it| !it.1.open.is_empty()));
-        order.sort_by_key(|it| it.1.open.len());
+        order.shared_sort_by_key(|it| it.1.open.len());
         let place = |key| order.iter().position(|it| *it.0 == key).unwrap_or(0);
         let open = self.open.iter();
         let mut open =
             Vec::from_iter(open.map(|&(from, to, amount)| ([place(from), place(to)], amount)));
-        open.sort_by_key(|&([from, to], amount)| {
+        open.shared_sort_by_key(|&([from, to], amount)| {
             (from.min(to), std::cmp::Reverse(amount.unsigned_abs()))
         });
         let mut gaps = Vec::from_iter(order.iter().map(|it| Gap::of(it.1)));

@@ -10,6 +10,7 @@
 mod elements;
 
 use netsplit::SortedSet;
+use netsplit::sorted::SharedSort;
 
 use crate::util::{Map, counted, done};
 use crate::{Figure, Findings, Names, Operation};
@@ -98,7 +99,7 @@ pub fn check(
     let mut reads: Vec<_> = done(history)
         .filter(|it| !matches!(it.1.input, Input::Add(_)))
         .collect();
-    reads.sort_by_key(|it| it.1.invoked);
+    reads.sort_by_number(|it| it.1.invoked);
     let mut never_absent: Vec<usize> = (0..checker.elements.len()).collect();
     for &(index, _, values) in reads.iter().rev() {
         checker.visit_read(index, values);

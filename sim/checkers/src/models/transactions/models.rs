@@ -2,6 +2,8 @@
 
 use std::sync::LazyLock;
 
+use netsplit::sorted::SharedSort;
+
 use super::anomalies::{Kinds, NAMES, Order};
 
 /// A model forbids its own anomalies, and those of the models that it implies.
@@ -153,8 +155,8 @@ pub(super) fn ruled_out(found: Kinds) -> (Vec<&'static str>, Vec<&'static str>) 
             false => weakest.push(model.name),
         }
     }
-    weakest.sort_unstable();
-    others.sort_unstable();
+    weakest.shared_sort();
+    others.shared_sort();
     (weakest, others)
 }
 

@@ -7,6 +7,8 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};
 
+use netsplit::sorted::SharedSort;
+
 use super::anomalies::Order;
 use super::components::Components;
 use super::cycles;
@@ -50,7 +52,7 @@ pub(super) fn schedule(graph: &Graph, order: Order, rivals: &[Vec<End>]) -> Sche
         members.entry(components.of(node)).or_default().push(node);
     }
     let mut problems: Vec<_> = members.into_values().zip(groups.into_values()).collect();
-    problems.sort_by_key(|it| it.0.len());
+    problems.shared_sort_by_key(|it| it.0.len());
     let mut budget = BUDGET + 4 * graph.links.len();
     for (members, groups) in problems {
         match Events::new(graph, &components, order, &members, &groups).search(&mut budget) {

@@ -3,6 +3,8 @@
 //! Besides what the user assumes, the checker uses each rule that follows from the model: if an order of two versions would itself
 //! close a forbidden cycle, they have the other order.
 
+use netsplit::sorted::SharedSort;
+
 use super::anomalies::{Class, Kind, Kinds, Order};
 use super::cycles::{self, Cycle};
 use super::dirty_writes;
@@ -397,7 +399,7 @@ impl Checker<'_> {
         cycles
             .iter_mut()
             .for_each(|it| it.order = it.order.max(order));
-        cycles.sort_by_key(|it| (it.class, it.order, it.links.len()));
+        cycles.shared_sort_by_key(|it| (it.class, it.order, it.links.len()));
         cycles.dedup_by_key(|it| (it.class, it.order));
         for cycle in cycles {
             self.report.add_cycle(

@@ -1,5 +1,7 @@
 //! What the checkers of lists and of registers have in common: the anomalies of single reads, and the way from anomalies to findings.
 
+use netsplit::sorted::SharedSort;
+
 use super::anomalies::{Class, Kind, Kinds, Order};
 use super::cycles::Cycle;
 use super::explain::Words;
@@ -226,7 +228,7 @@ impl<'a> Report<'a> {
         if !history.is_empty() {
             self.note_missing_orders(options.assumptions);
         }
-        self.findings.anomalies.sort_by_key(|it| it.name);
+        self.findings.anomalies.shared_sort_by_key(|it| it.name);
         (self.findings.ruled_out, self.findings.also_ruled_out) = models::ruled_out(self.proven);
         let has_reads = history.steps.iter().any(|it| it.written().is_none());
         self.findings.or_unread(has_reads)

@@ -6,6 +6,7 @@
 //! Each fault becomes a `[[fault]]` with fixed times and nodes. So the scenario tells what happened, and shrinking can remove any one.
 
 use netsplit::Span;
+use netsplit::sorted::SharedSort;
 use netsplit_testbed::random::{Draw, Key, Purpose, Stream};
 use toml::{Table, Value};
 
@@ -45,7 +46,7 @@ impl Nemesis {
             1,
         ));
         faults.retain(|fault| fault.until > fault.at);
-        faults.sort_by_key(|fault| fault.at);
+        faults.sort_by_number(|fault| fault.at);
         faults.into_iter().flat_map(Fault::tables).collect()
     }
 
@@ -126,7 +127,7 @@ impl Fault {
 /// The servers with these numbers, as the target of a fault.
 fn names(numbers: &[u32]) -> Value {
     let mut numbers = numbers.to_vec();
-    numbers.sort_unstable();
+    numbers.shared_sort();
     let name = |number: &u32| Value::String(format!("n{number}"));
     match &numbers[..] {
         [only] => name(only),

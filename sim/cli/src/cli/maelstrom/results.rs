@@ -1,6 +1,7 @@
 //! `results.edn`, with the keys of Maelstrom. Scripts search it line by line, so it is laid out as there: a key a line, and
 //! the overall `:valid?` last.
 
+use netsplit::sorted::SharedSort;
 use netsplit_checkers::{Figure, Findings};
 use netsplit_program::{MessageCounts, Outcomes, Record};
 use netsplit_testbed::run::Verdict;
@@ -90,7 +91,7 @@ pub(super) fn text(record: &Record) -> String {
         .iter()
         .map(|it| (it.broken, Edn::text(&it.text())));
     let mut violations = Vec::from_iter(violations);
-    violations.sort_by_key(|it| it.0);
+    violations.shared_sort_by_key(|it| it.0);
     violations.dedup_by_key(|it| it.0);
     let results = Edn::map([
         ("seed", Edn::plain(&run.seed)),

@@ -26,7 +26,7 @@ impl Machine {
         request: &Request,
         watched: Vec<(ObjectId, u32)>,
         mask: u64,
-        deadline: impl Fn(&Self) -> Result<Deadline>,
+        deadline: &dyn Fn(&Self) -> Result<Deadline>,
     ) -> Answer {
         let deadline = request.again.map_or_else(|| deadline(self), Ok)?;
         if deadline.at <= self.clocks.now {
@@ -99,7 +99,7 @@ impl Machine {
         &mut self,
         request: &Request,
         mask: u64,
-        deadline: impl Fn(&Self) -> Result<Deadline>,
+        deadline: &dyn Fn(&Self) -> Result<Deadline>,
     ) -> Answer {
         let [number, address, most, ..] = request.arguments;
         let id = self.object_id(number)?;
@@ -155,7 +155,7 @@ impl Machine {
         &mut self,
         request: &Request,
         mask: u64,
-        deadline: impl Fn(&Self) -> Result<Deadline>,
+        deadline: &dyn Fn(&Self) -> Result<Deadline>,
     ) -> Answer {
         let [address, count, ..] = request.arguments;
         if count > MOST_POLLED {
@@ -214,7 +214,7 @@ impl Machine {
         let outcome = if ready > 0 {
             Outcome::Return(ready)
         } else {
-            self.wait_for(request, watched, mask, |machine| {
+            self.wait_for(request, watched, mask, &|machine| {
                 machine.relative_deadline(timeout, unit)
             })?
         };

@@ -75,11 +75,11 @@ table! { |m, call|
         SYS_epoll_create(Int) Prepares => m.new_epoll(0);
         SYS_epoll_create1(FD_FLAGS flags) Prepares => m.new_epoll(flags as i32);
         SYS_epoll_ctl(Fd fd, EPOLL_CTL operation, Fd watched, Event event) => m.epoll_control(fd, operation as i32, watched, event);
-        SYS_epoll_wait(Fd, Events, Int, Int timeout) => m.epoll_wait(call, 0, |m| m.deadline_in_ms(timeout));
-        SYS_epoll_pwait(Fd, Events, Int, Int timeout, Ptr mask) => m.epoll_wait(call, mask, |m| m.deadline_in_ms(timeout));
-        SYS_epoll_pwait2(Fd, Events, Int, Time timeout, Ptr mask) => m.epoll_wait(call, mask, |m| m.relative_deadline(timeout, 1));
-        SYS_poll(Polled, Int, Int timeout) => m.poll(call, 0, |m| m.deadline_in_ms(timeout));
-        SYS_ppoll(Polled, Int, Time timeout, Ptr mask) => m.poll(call, mask, |m| m.relative_deadline(timeout, 1));
+        SYS_epoll_wait(Fd, Events, Int, Int timeout) => m.epoll_wait(call, 0, &|m| m.deadline_in_ms(timeout));
+        SYS_epoll_pwait(Fd, Events, Int, Int timeout, Ptr mask) => m.epoll_wait(call, mask, &|m| m.deadline_in_ms(timeout));
+        SYS_epoll_pwait2(Fd, Events, Int, Time timeout, Ptr mask) => m.epoll_wait(call, mask, &|m| m.relative_deadline(timeout, 1));
+        SYS_poll(Polled, Int, Int timeout) => m.poll(call, 0, &|m| m.deadline_in_ms(timeout));
+        SYS_ppoll(Polled, Int, Time timeout, Ptr mask) => m.poll(call, mask, &|m| m.relative_deadline(timeout, 1));
         SYS_select(Int, Ptr, Ptr, Ptr, Ptr) => m.select(call, 0, MICROSECOND);
         SYS_pselect6(Int, Ptr, Ptr, Ptr, Time, Ptr mask) => m.select(call, if mask == 0 { 0 } else { m.tracee().read_words::<1>(mask)?[0] }, 1);
         SYS_inotify_init() => m.new_instance(0);

@@ -20,6 +20,7 @@ pub mod recovery;
 mod starts;
 pub(super) mod watch;
 
+use netsplit::sorted::SharedSort;
 use netsplit::{SortedMap, Span, SpanRange, Time};
 
 pub use self::count::{FaultCount, StruckRepetition};
@@ -287,7 +288,7 @@ impl Environment<'_> {
     #[cold]
     pub(crate) fn begin_waiting_steps(&mut self, nodes: &mut dyn Processes) {
         let mut due: Vec<usize> = self.schedule.waiting_steps().collect();
-        due.sort_by_key(|fault| self.schedule.faults[*fault].due);
+        due.shared_sort_by_key(|fault| self.schedule.faults[*fault].due);
         for fault in due {
             if let Some(groups) = self.bind(nodes, fault) {
                 self.begin_bound(nodes, fault, groups);

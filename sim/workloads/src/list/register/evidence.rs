@@ -1,7 +1,7 @@
 //! The findings for all keys of a history of registers, with the counterexample that comes first.
 
 use netsplit::plural::counted;
-use netsplit_checkers::sort::SortByNumber;
+use netsplit::sorted::SharedSort;
 use netsplit_checkers::text_register::{Counterexample, Register};
 use netsplit_checkers::{Anomaly, Findings};
 use netsplit_format::source::ScenarioError;

@@ -1,5 +1,6 @@
 //! Failures of streams: crashes of processes and machines, resets, stalls, and the end of the fault phase.
 
+use netsplit::sorted::SharedSort;
 use netsplit::{MachineEvent, Span};
 
 use super::*;
@@ -120,7 +121,7 @@ impl Environment<'_> {
                 }
             }
         }
-        affected.sort_unstable();
+        affected.shared_sort();
         for (id, end) in affected {
             self.retry_open(nodes, id);
             self.probe(nodes, id, 1 - end);
@@ -278,7 +279,7 @@ impl Environment<'_> {
                 directions.filter(|(_, this)| this.blocked == Some(Blocked::Held));
             held.extend(held_directions.map(|(direction, _)| (id, direction)));
         }
-        held.sort_unstable();
+        held.shared_sort();
         for (id, direction) in held {
             self.send_waiting(nodes, id, direction);
         }
