@@ -6,12 +6,13 @@ use std::path::Path;
 
 use miette::Report;
 use netsplit::SortedSet;
+use netsplit::sorted::SharedSort;
 use netsplit_testbed::modes;
 use netsplit_testbed::run::Runnable;
 use netsplit_testbed::scenario::Source;
+use netsplit_testbed::world::runtime::on_fresh_thread;
 
 use super::{Testbed, print, write, wrong};
-use netsplit_report::fresh_thread::on_fresh_thread;
 use netsplit_report::output::move_to;
 use netsplit_report::trace::{self, TraceFilter};
 use netsplit_report::{timeline, verdict};
@@ -35,7 +36,7 @@ impl Testbed<'_> {
             |(scenario, seed): (&dyn Runnable, u64)| format!("{}-seed-{seed}", title(scenario));
         // Where two files have one name, the one that needs no other name keeps it.
         let mut runs = runs.to_vec();
-        runs.sort_by_key(|run| name(*run).starts_with('.'));
+        runs.shared_sort_by_key(|run| name(*run).starts_with('.'));
         let mut taken = SortedSet::new();
         for run in runs {
             let mut visible = visible_name(&name(run));
