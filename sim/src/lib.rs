@@ -116,8 +116,8 @@ fn main() -> std::process::ExitCode {
 //!
 //! # Eventual consistency
 //!
-//! For a CRDT or a store that gossips, compare the replicas in [`Mode::settled`]. That finds no lost write:
-//! replicas that drop every write agree too. A key-value store adds [`Guarantee::Durable`], with a
+//! For a CRDT or a store that gossips, compare the replicas in [`Mode::settled`], or in [`Mode::convergence`] to name those that
+//! differ. That finds no lost write: replicas that drop every write agree too. A key-value store adds [`Guarantee::Durable`], with a
 //! [`Mode::final_reads_delay`] of zero.
 //!
 //! # Sets, counters, transactions, and checkers of your own

@@ -5,7 +5,9 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use crate::common::code_and_text;
+use netsplit_testbed::world::runtime::Backend;
+
+use crate::common::{code_and_text, read_valid, shipped_source};
 
 /// Followers acknowledge entries that they have not flushed, and all servers lose power. Only a client can tell.
 const LOST_WRITE: &str = r#"mode = "raft"
@@ -54,6 +56,23 @@ fn failure_draws_its_operations_and_shows_the_last_steps_in_every_command() {
         line_with(&text, &["    the last steps of n"]);
         line_with(&text, &["-> c", "response", "[src/raft/"]);
     }
+}
+
+#[test]
+fn failed_convergence_has_its_servers_and_its_key_and_shows_last_steps() {
+    let source = shipped_source("scenarios/must_fail/zone_sync/wants_one_range.toml");
+    let run = read_valid(&source).run(0, Backend::Default);
+    let evidence = &run.violations[0].evidence;
+    assert_eq!(evidence.kind, netsplit::ViolationKind::ReplicasDiffer);
+    let ([behind, other], Some(key)) = (&evidence.nodes[..], &evidence.key) else {
+        panic!("{evidence:?}");
+    };
+    line_with(
+        &evidence.text,
+        &[key, &format!("at {behind}"), &format!("at {other}")],
+    );
+    let (_, text) = command("replay must_fail/zone_sync/wants_one_range --seed 0");
+    line_with(&text, &[&format!("    the last steps of {behind}:")]);
 }
 
 #[test]

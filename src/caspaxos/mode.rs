@@ -7,8 +7,8 @@ use netsplit::process::Config;
 use netsplit::recovery::majority;
 use netsplit::replication::Tracker;
 use netsplit::{
-    Action, AnswerTimeout, Cluster, Extras, FaultModel, GeneratorConfig, Guarantee, Mode,
-    NodeClass, NodeId, OpKind, Operation, ServerFault, Span,
+    Action, AnswerTimeout, Cluster, Divergence, Extras, FaultModel, GeneratorConfig, Guarantee,
+    Mode, NodeClass, NodeId, OpKind, Operation, ServerFault, Span, divergence,
 };
 use netsplit_common::availability;
 use netsplit_common::membership::{MAX_VOTERS, Members, ServerSet};
@@ -175,22 +175,31 @@ impl Mode for CasPaxos {
 
     /// Every server is up and has no change in progress. States may differ: a majority with the newest one is enough.
     fn settled(cluster: &impl Cluster<CasPaxos>) -> Result<(), String> {
+        Self::convergence(cluster).map_err(|divergence| divergence.text)
+    }
+
+    fn convergence(cluster: &impl Cluster<CasPaxos>) -> Result<(), Divergence> {
         let is_sound = |id: &&NodeId| cluster.is_sound(**id);
         for id in cluster.servers().iter().filter(is_sound) {
             let Some(server) = cluster.server(*id) else {
-                return Err(format!("{id} is down"));
+                return Err(divergence!([id], "{id} is down"));
             };
             let mut registers = server.registers.iter();
             if let Some((key, _)) = registers.find(|(_, register)| !register.is_idle()) {
-                return Err(format!("{id} still has a change of {key} in progress"));
+                return Err(divergence!(
+                    [id, key],
+                    "{id} still has a change of {key} in progress"
+                ));
             }
             if !server.change.requests.is_empty() {
-                return Err(format!(
+                return Err(divergence!(
+                    [id],
                     "{id} has not answered a request to change the acceptors"
                 ));
             }
             if server.change.step.is_some() || server.is_changing() {
-                return Err(format!(
+                return Err(divergence!(
+                    [id],
                     "{id} does not know the end of a change of the acceptors"
                 ));
             }

@@ -1,6 +1,6 @@
 //! Deadline of a client's operation, by which a check of convergence sees whether the client observes its timeout.
 
-use netsplit::{Cluster, Mode, Span, SpanRange, Time};
+use netsplit::{Cluster, Divergence, Mode, Span, SpanRange, Time, divergence};
 
 use crate::history_variable::HistoryVariable;
 
@@ -53,11 +53,14 @@ pub fn precedes_first_retry(timeout: Span, retry: SpanRange) -> bool {
 pub fn check<M: Mode>(
     cluster: &impl Cluster<M>,
     deadline: impl Fn(&M::Client) -> &OperationDeadline,
-) -> Result<(), String> {
+) -> Result<(), Divergence> {
     for id in cluster.clients() {
         let client = cluster.client(*id);
         if client.is_some_and(|client| deadline(client).was_missed()) {
-            return Err(format!("{id} went on with an operation after its timeout"));
+            return Err(divergence!(
+                [id],
+                "{id} went on with an operation after its timeout"
+            ));
         }
     }
     Ok(())

@@ -66,4 +66,4 @@ pub use site::Site;
 pub use small_world::SmallWorld;
 pub use sorted::{SortedMap, SortedSet};
 pub use time::{Now, Span, SpanRange, Time};
-pub use violation::{Counterexample, Subject, Violation, ViolationKind};
+pub use violation::{Counterexample, Divergence, Subject, Violation, ViolationKind};

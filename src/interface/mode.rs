@@ -12,7 +12,7 @@ use crate::invariant::{Cluster, Invariants};
 use crate::kv;
 use crate::process::{Config, Process, Protocol};
 use crate::replication::Tracker;
-use crate::{CustomGuarantee, Extras, GeneratorConfig, Membership, NodeId, Site, Span};
+use crate::{CustomGuarantee, Divergence, Extras, GeneratorConfig, Membership, NodeId, Site, Span};
 
 pub use crate::guarantee::{
     GeneratedId, Guarantee, IdView, LimitCall, LimitView, LogCall, LogOp, LogView, PresenceCall,
@@ -25,7 +25,7 @@ pub use crate::guarantee::{
 ///
 /// - **Required:** [`Self::NAME`], [`Self::ABOUT`], [`Self::SERVERS`], [`Self::OPERATIONS`], [`Self::Server`], [`Self::Client`],
 ///   [`Self::Invariants`], [`Self::promises`], [`Self::calm_budget`], [`Self::settled`].
-/// - **Further guarantees:** [`Self::custom_guarantees`], [`Self::membership`], [`Self::alive_members`].
+/// - **Further guarantees:** [`Self::convergence`], [`Self::custom_guarantees`], [`Self::membership`], [`Self::alive_members`].
 /// - **Cluster:** [`Self::classes`], [`Self::site`], [`Self::ROLES`], [`Self::STREAMS`], [`Self::CLIENT_STREAMS`],
 ///   [`Self::HOLDS_EFFECTS`], [`Self::READS_SYSTEM_CLOCK`], [`Self::answer_timeouts`], [`Self::uses_dns`],
 ///   [`Self::observed_value`], [`Self::refusal`], [`Self::gives_up_early`].
@@ -72,11 +72,22 @@ pub trait Mode: Protocol {
     /// Whether the replicas have converged, as far as they must recover ([`Cluster::is_sound`]).
     ///
     /// # Errors
-    /// Names the missing part.
+    /// Names the missing part. [`Mode::convergence`] can name its servers and its key as values.
     #[doc(alias = "converged")]
     fn settled(cluster: &impl Cluster<Self>) -> Result<(), String>;
 
     // Further guarantees.
+
+    /// The check of [`Mode::settled`], with the servers and the key that differ. This is what a run calls, and its report shows the
+    /// last steps of the first server. Default: the text of `settled`, about no server.
+    ///
+    /// A mode that has it writes `settled` as `Self::convergence(cluster).map_err(|divergence| divergence.text)`.
+    ///
+    /// # Errors
+    /// The first difference, as [`divergence!`](crate::divergence) makes it.
+    fn convergence(cluster: &impl Cluster<Self>) -> Result<(), Divergence> {
+        Ok(Self::settled(cluster)?)
+    }
 
     /// Guarantees that bring their own checker: the ready ones of `netsplit_sim::workloads` for sets, counters and transactions, or
     /// those of the mode. Default none.
@@ -168,9 +179,9 @@ pub trait Mode: Protocol {
     const EXCLUDED_FAULTS: &'static [&'static str] = &[];
     /// Bugs that a scenario can inject into its servers, to test that the checkers find them. See [`bugs!`](crate::bugs).
     const BUGS: &'static [InjectedBug<Self::Server>] = &[];
-    /// Invariants that end no run of a scenario with `violated`, unless it names them: those that other violations cause, and in
-    /// shipped modes those that are new or stricter since release 0.1.0. They are reported beside the expected violation, and fail
-    /// the scenario only without it. See [`invariants!`](crate::invariants).
+    /// Invariants that end no run of a scenario with `violated`, unless it names them: those that break together with other
+    /// guarantees. They are reported beside the expected violation, and fail the scenario only without it.
+    /// See [`invariants!`](crate::invariants).
     const CONSEQUENCES: &'static [&'static str] = &[];
 
     /// Fields of a server that a rewrite of its disk may lose, as the violation of `rewrite_keeps_state` names them: `stats.writes`.

@@ -70,6 +70,11 @@ pub struct Counterexample {
     pub log: String,
 }
 
+/// How servers differ that should have converged: the error of [`Mode::convergence`](crate::Mode::convergence).
+///
+/// [`divergence!`](crate::divergence) makes one. A text converts into one that names no server.
+pub type Divergence = Box<Counterexample>;
+
 /// An operation that evidence names.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Cited {
@@ -180,6 +185,18 @@ impl fmt::Display for Counterexample {
     }
 }
 
+impl From<String> for Divergence {
+    fn from(text: String) -> Divergence {
+        Box::new(Counterexample::new(ViolationKind::ReplicasDiffer, text))
+    }
+}
+
+impl From<&str> for Divergence {
+    fn from(text: &str) -> Divergence {
+        text.to_owned().into()
+    }
+}
+
 impl Subject for OpId {
     fn cite(&self, evidence: &mut Counterexample) {
         evidence.add_operation(*self, Mention::Number);
@@ -230,6 +247,23 @@ impl<S: Subject, const N: usize> Subject for [S; N] {
 macro_rules! counterexample {
     ($kind:ident, [$($subject:expr),*], $($text:tt)+) => {
         $crate::Counterexample::new($crate::ViolationKind::$kind, format!($($text)+))$(.about(&$subject))*
+    };
+}
+
+/// Makes a [`Divergence`] from a list of its nodes and its key, and a text as for `format!`. The most suspect node comes first.
+///
+/// ```
+/// use netsplit::{NodeId, divergence, kv::Key};
+///
+/// let (behind, leader, key) = (NodeId::server(2), NodeId::server(1), Key(4));
+/// let found = divergence!([behind, leader, key], "{behind} lacks the value that {leader} has for {key}");
+/// assert_eq!(found.nodes, [behind, leader]);
+/// assert_eq!(found.key.as_deref(), Some("k4"));
+/// ```
+#[macro_export]
+macro_rules! divergence {
+    ($($arguments:tt)+) => {
+        $crate::Divergence::new($crate::counterexample!(ReplicasDiffer, $($arguments)+))
     };
 }
 

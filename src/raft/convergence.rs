@@ -1,6 +1,6 @@
 //! Convergence: after recovery, all members have the leader's log and have committed it.
 
-use netsplit::{Cluster, NodeId};
+use netsplit::{Cluster, Divergence, NodeId, divergence};
 
 use super::Raft;
 use super::inspect::{InspectReplica, RaftSystem};
@@ -39,27 +39,32 @@ pub fn backlog(missing_entries: u64, received_items: u64) -> u64 {
 ///
 /// # Errors
 /// The first difference.
-pub fn check<M: RaftSystem>(cluster: &impl Cluster<M>) -> Result<(), String> {
+pub fn check<M: RaftSystem>(cluster: &impl Cluster<M>) -> Result<(), Divergence> {
     let Some((leader, server)) = leader(cluster) else {
         return Err("there is no leader".into());
     };
     let (term, end) = (server.durable().term, server.durable().log.last());
     let members = server.members();
     if members.is_joint() {
-        return Err(format!("the membership is still joint: {members}"));
+        return Err(divergence!(
+            [leader],
+            "the membership is still joint: {members}"
+        ));
     }
     for id in members.all().iter().filter(|id| cluster.is_sound(*id)) {
         let Some(server) = cluster.server(id) else {
-            return Err(format!("{id} is down"));
+            return Err(divergence!([id], "{id} is down"));
         };
         let last = server.durable().log.last();
         if last != end {
-            return Err(format!(
+            return Err(divergence!(
+                [id, leader],
                 "the log of {id} ends at {last}, that of {leader}, leader of term {term}, at {end}"
             ));
         }
         if server.commit() != last.index {
-            return Err(format!(
+            return Err(divergence!(
+                [id],
                 "{id} has committed up to {}, its log ends at {}",
                 server.commit(),
                 last.index

@@ -7,8 +7,8 @@ use netsplit::process::Config;
 use netsplit::recovery::majority;
 use netsplit::replication::Tracker;
 use netsplit::{
-    Action, AnswerTimeout, Cloning, Cluster, Extras, FaultModel, GeneratorConfig, Guarantee, Mode,
-    NodeClass, NodeId, OpKind, Operation, ServerFault, Span,
+    Action, AnswerTimeout, Cloning, Cluster, Divergence, Extras, FaultModel, GeneratorConfig,
+    Guarantee, Mode, NodeClass, NodeId, OpKind, Operation, ServerFault, Span, divergence,
 };
 
 use super::client::Client;
@@ -150,11 +150,18 @@ impl Mode for Raft {
     }
 
     fn settled(cluster: &impl Cluster<Raft>) -> Result<(), String> {
+        Self::convergence(cluster).map_err(|divergence| divergence.text)
+    }
+
+    fn convergence(cluster: &impl Cluster<Raft>) -> Result<(), Divergence> {
         convergence::check(cluster)?;
         let is_rejoining =
             |id: NodeId, server: &Server| cluster.is_sound(id) && server.is_rejoining();
         match cluster.up().find(|(id, server)| is_rejoining(*id, server)) {
-            Some((id, _)) => Err(format!("{id} has lost its disk, and is not a voter again")),
+            Some((id, _)) => Err(divergence!(
+                [id],
+                "{id} has lost its disk, and is not a voter again"
+            )),
             None => Ok(()),
         }
     }

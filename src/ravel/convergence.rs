@@ -1,6 +1,6 @@
 //! Convergence: after recovery, all servers agree with the directory, and keep nothing that it does not name.
 
-use netsplit::{Cluster, Mode, NodeId, SortedMap};
+use netsplit::{Cluster, Divergence, Mode, NodeId, SortedMap, divergence};
 use netsplit_common::operation_deadline;
 use raft::Raft;
 use raft::membership::Members;
@@ -19,7 +19,7 @@ use super::server::Server;
 ///
 /// # Errors
 /// The first difference.
-pub(super) fn check(cluster: &impl Cluster<Ravel>) -> Result<(), String> {
+pub(super) fn check(cluster: &impl Cluster<Ravel>) -> Result<(), Divergence> {
     let Some(newest) = newest_admin(cluster) else {
         return Err("no admin is up".into());
     };
@@ -75,30 +75,32 @@ fn missing_entries(view: &impl Cluster<Raft>, spec: &ClusterSpec) -> u64 {
 }
 
 /// All admins have the same directory, and no migration is in progress or necessary.
-fn check_directory(cluster: &impl Cluster<Ravel>, newest: &Admin) -> Result<(), String> {
+fn check_directory(cluster: &impl Cluster<Ravel>, newest: &Admin) -> Result<(), Divergence> {
     let old = sound_admins(cluster).find(|(_, admin)| admin.version != newest.version);
     if let Some((id, admin)) = old {
         let (old, new) = (admin.version, newest.version);
-        return Err(format!(
+        return Err(divergence!(
+            [id],
             "{id} has version {old} of the directory, and the newest is {new}"
         ));
     }
     let directory = &newest.directory;
     if let Some((id, _)) = sound_admins(cluster).find(|(_, admin)| admin.directory != *directory) {
-        return Err(format!(
+        return Err(divergence!(
+            [id],
             "{id} has another directory than other admins under the same version"
         ));
     }
     if let Some(migration) = directory.migrations.first() {
-        return Err(format!("{migration} is in progress"));
+        return Err(divergence!([], "{migration} is in progress"));
     }
     let mut clusters = directory.clusters.iter();
     if let Some((id, _)) = clusters.find(|(_, spec)| spec.dissolving) {
-        return Err(format!("{id} is to be dissolved, and still exists"));
+        return Err(divergence!([], "{id} is to be dissolved, and still exists"));
     }
     let planned = directory.advance(&SortedMap::new(), &newest.config.options);
     match planned.migrations.first() {
-        Some(migration) => Err(format!("{migration} is necessary, and not planned")),
+        Some(migration) => Err(divergence!([], "{migration} is necessary, and not planned")),
         None => Ok(()),
     }
 }
@@ -109,20 +111,24 @@ fn check_cluster(
     id: ClusterId,
     spec: &ClusterSpec,
     directory: &Directory,
-) -> Result<(), String> {
+) -> Result<(), Divergence> {
     let disks = SortedMap::new();
     let view = ClusterView::new(cluster, id, &disks);
-    Raft::settled(&view).map_err(|why| format!("{id}: {why}"))?;
+    Raft::convergence(&view).map_err(|mut divergence| {
+        divergence.text = format!("{id}: {divergence}");
+        divergence
+    })?;
     let can_change = spec.members.iter().all(|member| cluster.is_sound(member));
     let wanted = Members::of(spec.members.iter());
     let members = view.members();
     if can_change && members != wanted {
-        return Err(format!(
+        return Err(divergence!(
+            [],
             "{id} has members {members}, and should have {wanted}"
         ));
     }
     let Some(leader) = view.leader() else {
-        return Err(format!("{id} has no leader"));
+        return Err(divergence!([], "{id} has no leader"));
     };
     let shards = leader.state_machine.shards().iter();
     let served = shards.filter(|(_, record)| record.state == ShardState::Serving);
@@ -139,7 +145,8 @@ fn check_cluster(
                 "serves"
             },
         );
-        return Err(format!(
+        return Err(divergence!(
+            [leader.me],
             "{id} {verb} shard {shard}, which belongs to {owner}"
         ));
     }
@@ -157,7 +164,8 @@ fn check_cluster(
             let Leader {
                 id: leader, term, ..
             } = present;
-            Err(format!(
+            Err(divergence!(
+                [admin, leader],
                 "{admin} does not know that {leader} leads {id} in term {term}, with members {members}"
             ))
         }
@@ -166,19 +174,23 @@ fn check_cluster(
 }
 
 /// No replica keeps a cluster that is dissolved, or works on a migration that has ended.
-fn check_replicas(cluster: &impl Cluster<Ravel>, directory: &Directory) -> Result<(), String> {
+fn check_replicas(cluster: &impl Cluster<Ravel>, directory: &Directory) -> Result<(), Divergence> {
     for (id, server) in cluster.up().filter(|(id, _)| cluster.is_sound(*id)) {
         let Server::Replica(replica) = server else {
             continue;
         };
         let mut clusters = replica.clusters.keys();
         if let Some(dissolved) = clusters.find(|cluster| directory.is_dissolved(**cluster)) {
-            return Err(format!(
+            return Err(divergence!(
+                [id],
                 "{id} still has the data of {dissolved}, which is dissolved"
             ));
         }
         if let Some((command, _)) = replica.migration_commands.first() {
-            return Err(format!("{id} still works on {command}, which has ended"));
+            return Err(divergence!(
+                [id],
+                "{id} still works on {command}, which has ended"
+            ));
         }
     }
     Ok(())

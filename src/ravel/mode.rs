@@ -7,8 +7,8 @@ use netsplit::process::Config;
 use netsplit::recovery::majority;
 use netsplit::replication::Tracker;
 use netsplit::{
-    AnswerTimeout, Cloning, Cluster, Extras, FaultModel, GeneratorConfig, Guarantee, Mode,
-    NodeClass, NodeId, OpKind, Operation, ServerFault, Span,
+    AnswerTimeout, Cloning, Cluster, Divergence, Extras, FaultModel, GeneratorConfig, Guarantee,
+    Mode, NodeClass, NodeId, OpKind, Operation, ServerFault, Span,
 };
 use netsplit_common::availability;
 use raft::Raft;
@@ -197,6 +197,10 @@ impl Mode for Ravel {
     }
 
     fn settled(cluster: &impl Cluster<Ravel>) -> Result<(), String> {
+        Self::convergence(cluster).map_err(|divergence| divergence.text)
+    }
+
+    fn convergence(cluster: &impl Cluster<Ravel>) -> Result<(), Divergence> {
         convergence::check(cluster)
     }
 }

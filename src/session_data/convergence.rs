@@ -3,7 +3,7 @@
 
 use netsplit::kv::{Key, Value};
 use netsplit::lossy_queue::LossyQueue;
-use netsplit::{Cluster, NodeId, SortedMap, Span};
+use netsplit::{Cluster, Divergence, NodeId, SortedMap, Span, divergence};
 
 use super::SessionData;
 use super::client::Client;
@@ -51,7 +51,7 @@ pub(super) fn data(cluster: &impl Cluster<SessionData>) -> impl Iterator<Item = 
 ///
 /// # Errors
 /// The first difference that is found.
-pub(super) fn check_converged(cluster: &impl Cluster<SessionData>) -> Result<(), String> {
+pub(super) fn check_converged(cluster: &impl Cluster<SessionData>) -> Result<(), Divergence> {
     // Followers converge last and are the cheapest to check.
     followers(cluster)?;
     meta_leader(cluster)?;
@@ -100,7 +100,7 @@ pub(super) fn imbalance(cluster: &impl Cluster<SessionData>) -> u64 {
 
 /// Checks that a meta leader lists every session and data server, that they have its slot table and list, and that session servers
 /// are connected to all data servers. Otherwise nobody would make up for the next failure.
-fn meta_leader(cluster: &impl Cluster<SessionData>) -> Result<(), String> {
+fn meta_leader(cluster: &impl Cluster<SessionData>) -> Result<(), Divergence> {
     let sound = || cluster.up().filter(|(id, _)| cluster.is_sound(*id));
     let Some((leader, moves)) = newest_term(cluster) else {
         return Err("no meta server leads".into());
@@ -108,22 +108,29 @@ fn meta_leader(cluster: &impl Cluster<SessionData>) -> Result<(), String> {
     let (table, list) = (&leader.table, &leader.server_list);
     let data: Vec<NodeId> = list.data.keys().copied().collect();
     if moves > 0 && !is_balanced(table, &data) {
-        return Err(format!(
+        return Err(divergence!(
+            [],
             "some data servers lead far more slots of {table} than others"
         ));
     }
     for (me, heartbeats, connections) in sound().filter_map(|(_, server)| member(server)) {
         let listed = list.sessions.get(&me.node).or(list.data.get(&me.node));
         if listed != Some(&me.incarnation) {
-            return Err(format!("{me} is not on {list}"));
+            return Err(divergence!([me.node], "{me} is not on {list}"));
         }
         if (heartbeats.table.epoch, heartbeats.server_list.epoch) != (table.epoch, list.epoch) {
-            return Err(format!("{me} has not received {table} and {list}"));
+            return Err(divergence!(
+                [me.node],
+                "{me} has not received {table} and {list}"
+            ));
         }
         let mut data = list.data.keys().filter(|node| cluster.is_sound(**node));
         let is_missing = |node: &&NodeId| connections.is_some_and(|all| !all.is_up(**node));
         if let Some(node) = data.find(is_missing) {
-            return Err(format!("{me} is not connected to {node}"));
+            return Err(divergence!(
+                [me.node, node],
+                "{me} is not connected to {node}"
+            ));
         }
     }
     Ok(())
@@ -131,17 +138,21 @@ fn meta_leader(cluster: &impl Cluster<SessionData>) -> Result<(), String> {
 
 /// Checks that no failed batch waits at a session server, and that its queue of changes counts what it holds. Otherwise it would be
 /// full for ever.
-fn waiting_changes(cluster: &impl Cluster<SessionData>) -> Result<(), String> {
+fn waiting_changes(cluster: &impl Cluster<SessionData>) -> Result<(), Divergence> {
     for (id, session) in sessions(cluster) {
         let (counted, waiting) = (session.write_queue.waiting(), session.write_queue.items());
         let (waiting, failed) = (waiting.count(), session.retry_queue.waiting());
         if counted != waiting {
-            return Err(format!(
+            return Err(divergence!(
+                [id],
                 "{id} miscounts its waiting changes ({counted} counted, {waiting} found)"
             ));
         }
         if failed > 0 {
-            return Err(format!("a failed batch waits at {id} ({failed} in all)"));
+            return Err(divergence!(
+                [id],
+                "a failed batch waits at {id} ({failed} in all)"
+            ));
         }
     }
     v5::convergence::waiting_changes(cluster)
@@ -172,7 +183,7 @@ impl<V> Checklist<V> {
 /// registrations.
 fn clients_and_sessions(
     cluster: &impl Cluster<SessionData>,
-) -> Result<ExpectedRegistrations, String> {
+) -> Result<ExpectedRegistrations, Divergence> {
     let mut wanted = Vec::new();
     for &id in cluster.clients() {
         let Some(client) = cluster.client(id).filter(|_| cluster.is_sound(id)) else {
@@ -184,7 +195,8 @@ fn clients_and_sessions(
             }
         }
         if let Some(service) = unacknowledged(client) {
-            return Err(format!(
+            return Err(divergence!(
+                [id, service],
                 "the request of {id} for {service} is not acknowledged"
             ));
         }
@@ -199,13 +211,15 @@ fn clients_and_sessions(
                     expected.push((register, (value, entry.stamp)));
                 }
                 Some(value) => {
-                    return Err(format!(
+                    return Err(divergence!(
+                        [id, register.service],
                         "{id} holds {register}={}, but its client registered {value}",
                         entry.value
                     ));
                 }
                 None => {
-                    return Err(format!(
+                    return Err(divergence!(
+                        [id, register.service],
                         "{id} holds {register}, which its client has not registered"
                     ));
                 }
@@ -215,7 +229,10 @@ fn clients_and_sessions(
     expected.sort_unstable_by_key(|(register, _)| *register);
     match wanted.first_left() {
         None => Ok(expected.into_iter().collect()),
-        Some((register, value)) => Err(format!("no session server holds {register}={value}")),
+        Some((register, value)) => Err(divergence!(
+            [register.service],
+            "no session server holds {register}={value}"
+        )),
     }
 }
 
@@ -239,7 +256,7 @@ fn unacknowledged(client: &Client) -> Option<Key> {
 fn leaders(
     cluster: &impl Cluster<SessionData>,
     expected: &ExpectedRegistrations,
-) -> Result<(), String> {
+) -> Result<(), Divergence> {
     let mut missing = Checklist::of(expected.iter().map(|(id, state)| (*id, *state)));
     let mut served: SortedMap<SlotId, NodeId> = SortedMap::new();
     let mut slots = 0;
@@ -250,14 +267,20 @@ fn leaders(
                 continue;
             }
             if let Some(other) = served.insert(*slot, id) {
-                return Err(format!("both {id} and {other} serve {slot}"));
+                return Err(divergence!(
+                    [id, other],
+                    "both {id} and {other} serve {slot}"
+                ));
             }
             for one in replica.store.live() {
                 let found = missing.take(one.id);
                 if found.map(|(value, stamp)| (Some(value), stamp))
                     != Some((one.content, one.stamp))
                 {
-                    return Err(format!("{id} holds {one}, but no session server does"));
+                    return Err(divergence!(
+                        [id, one.id.service],
+                        "{id} holds {one}, but no session server does"
+                    ));
                 }
             }
         }
@@ -267,14 +290,18 @@ fn leaders(
         return Ok(());
     }
     if (served.len() as u32) < slots {
-        return Err(format!(
+        return Err(divergence!(
+            [],
             "the number of served slots is {} (expected: {slots})",
             served.len()
         ));
     }
     match missing.first_left() {
         None => Ok(()),
-        Some((register, (value, _))) => Err(format!("no data server holds {register}={value}")),
+        Some((register, (value, _))) => Err(divergence!(
+            [register.service],
+            "no data server holds {register}={value}"
+        )),
     }
 }
 
@@ -283,7 +310,7 @@ fn leaders(
 const SELDOM: Span = Span::secs(30);
 
 /// Checks that every follower holds the same as its leader, if it compares with it often.
-fn followers(cluster: &impl Cluster<SessionData>) -> Result<(), String> {
+fn followers(cluster: &impl Cluster<SessionData>) -> Result<(), Divergence> {
     let all: SortedMap<NodeId, &Data> = data(cluster).collect();
     for (id, data) in &all {
         for (slot, replica) in &data.slots {
@@ -292,13 +319,15 @@ fn followers(cluster: &impl Cluster<SessionData>) -> Result<(), String> {
             };
             let leader_has = all.get(leader).and_then(|leader| leader.slots.get(slot));
             let Some(its) = leader_has.filter(|its| its.serves()) else {
-                return Err(format!(
+                return Err(divergence!(
+                    [id, leader],
                     "{id} follows {leader} in {slot}, but {leader} does not serve it"
                 ));
             };
             let is_awaited = data.config.options.data.follower_compare_interval <= SELDOM;
             if is_awaited && !replica.store.totals().eq(its.store.totals()) {
-                return Err(format!(
+                return Err(divergence!(
+                    [id, leader],
                     "{id} and its leader {leader} hold different registrations of {slot}"
                 ));
             }
@@ -311,7 +340,7 @@ fn followers(cluster: &impl Cluster<SessionData>) -> Result<(), String> {
 fn subscribers(
     cluster: &impl Cluster<SessionData>,
     expected: &ExpectedRegistrations,
-) -> Result<(), String> {
+) -> Result<(), Divergence> {
     let mut services: SortedMap<Key, Vec<(RegisterId, Value)>> = SortedMap::new();
     for (register, (value, _)) in expected {
         services
@@ -325,15 +354,17 @@ fn subscribers(
         };
         for (service, subscription) in &client.subscriptions {
             if let Some(register) = subscription.preserved.first() {
-                return Err(format!(
+                return Err(divergence!(
+                    [id, service],
                     "{id} still lists {register}, by `self_preservation`"
                 ));
             }
             let registered = services.get(service).map_or(&[][..], Vec::as_slice);
             match &subscription.datum {
-                None => return Err(format!("{id} was never shown {service}")),
+                None => return Err(divergence!([id, service], "{id} was never shown {service}")),
                 Some(datum) if *datum.registered != *registered => {
-                    return Err(format!(
+                    return Err(divergence!(
+                        [id, service],
                         "{id} was shown {datum}, which differs from the existing registrations ({} in all)",
                         registered.len()
                     ));

@@ -6,7 +6,7 @@ use netsplit::process::Config;
 use netsplit::recovery::majority;
 use netsplit::replication::Tracker;
 use netsplit::{
-    AnswerTimeout, Cloning, Cluster, Conditions, CustomGuarantee, Extras, FaultModel,
+    AnswerTimeout, Cloning, Cluster, Conditions, CustomGuarantee, Divergence, Extras, FaultModel,
     GeneratorConfig, Guarantee, Mode, NodeClass, NodeId, OpKind, Operation, ServerFault, Span,
 };
 use netsplit_common::availability;
@@ -209,6 +209,10 @@ impl Mode for SessionData {
     }
 
     fn settled(cluster: &impl Cluster<SessionData>) -> Result<(), String> {
+        Self::convergence(cluster).map_err(|divergence| divergence.text)
+    }
+
+    fn convergence(cluster: &impl Cluster<SessionData>) -> Result<(), Divergence> {
         check_converged(cluster)
     }
 }

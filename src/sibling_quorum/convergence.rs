@@ -1,7 +1,7 @@
 //! Convergence: when the recovery phase is over, every backup has the state of the recorded primary, and serves reads. No node
 //! is still joining, and no backup is still to be removed.
 
-use netsplit::{Cluster, NodeId};
+use netsplit::{Cluster, Divergence, NodeId, divergence};
 
 use super::SiblingQuorum;
 use super::group_config::GroupConfig;
@@ -78,10 +78,10 @@ pub(super) fn backlog(cluster: &impl Cluster<SiblingQuorum>) -> u64 {
 ///
 /// # Errors
 /// The first difference.
-pub(super) fn check(cluster: &impl Cluster<SiblingQuorum>) -> Result<(), String> {
+pub(super) fn check(cluster: &impl Cluster<SiblingQuorum>) -> Result<(), Divergence> {
     let mut sound = cluster.servers().iter().filter(|id| cluster.is_sound(**id));
     if let Some(id) = sound.find(|id| cluster.server(**id).is_none()) {
-        return Err(format!("{id} is down"));
+        return Err(divergence!([id], "{id} is down"));
     }
     let groups = cluster.up().find_map(|(_, server)| match server {
         Server::Node(node) => Some(node.replicas.len() as u32),
@@ -92,45 +92,58 @@ pub(super) fn check(cluster: &impl Cluster<SiblingQuorum>) -> Result<(), String>
 }
 
 /// Checks that the recorded primary serves, and that all its backups have the same log and resources.
-fn check_group(cluster: &impl Cluster<SiblingQuorum>, group: GroupId) -> Result<(), String> {
+fn check_group(cluster: &impl Cluster<SiblingQuorum>, group: GroupId) -> Result<(), Divergence> {
     let config = recorded(cluster, group).ok_or("no controller knows the configuration")?;
-    let id = config.primary.ok_or(format!("{group} has no primary"))?;
-    let primary = replica(cluster, id, group).ok_or(format!("{id} is down"))?;
+    let id = config
+        .primary
+        .ok_or_else(|| divergence!([], "{group} has no primary"))?;
+    let primary = replica(cluster, id, group).ok_or_else(|| divergence!([id], "{id} is down"))?;
     let ReplicaRole::Primary(state) = &primary.role else {
-        return Err(format!(
+        return Err(divergence!(
+            [id],
             "{id} is recorded as the primary of {group}, but has not become it"
         ));
     };
     let last = primary.durable.log.last();
     if state.epoch != config.epoch || primary.accepted != last.seq {
-        return Err(format!(
+        return Err(divergence!(
+            [id],
             "{id} has accepted {} of {last} in epoch {}, and epoch {} is recorded",
-            primary.accepted, state.epoch, config.epoch
+            primary.accepted,
+            state.epoch,
+            config.epoch
         ));
     }
     if state.backups != config.backups || state.change.is_some() {
-        return Err(format!("{id} has not finished a membership change"));
+        return Err(divergence!(
+            [id],
+            "{id} has not finished a membership change"
+        ));
     }
     for backup in config.backups.iter().filter(|id| cluster.is_sound(**id)) {
         let is_voter = |one: &Progress| one.id == *backup && one.member_state == MemberState::Voter;
-        let replica = replica(cluster, *backup, group).ok_or(format!("{backup} is down"))?;
+        let replica = replica(cluster, *backup, group)
+            .ok_or_else(|| divergence!([backup], "{backup} is down"))?;
         let end = replica.durable.log.last();
         let is_level = (end, replica.accepted) == (last, last.seq)
             && replica.durable.copy == Some(config.copy(*backup));
         if !is_level || !state.progress.iter().any(is_voter) {
-            return Err(format!(
+            return Err(divergence!(
+                [backup, id],
                 "the log of {backup} ends at {end}, accepted up to {}; that of the primary {id} ends at {last}",
                 replica.accepted
             ));
         }
         let follows = matches!(replica.role, ReplicaRole::Backup(Some(known)) if known == id);
         if !follows || !replica.is_voter {
-            return Err(format!(
+            return Err(divergence!(
+                [backup, id],
                 "{backup} does not know that it is a backup of {id}, and serves no reads"
             ));
         }
         if replica.machine.hash() != primary.machine.hash() && primary.rules().hashes {
-            return Err(format!(
+            return Err(divergence!(
+                [backup, id],
                 "the resources of {backup} differ from those of the primary {id}"
             ));
         }
@@ -143,18 +156,27 @@ fn check_changes(
     cluster: &impl Cluster<SiblingQuorum>,
     primary: &Replica,
     state: &PrimaryState,
-) -> Result<(), String> {
+) -> Result<(), Divergence> {
     let mut progress = state.progress.iter();
     let joins =
         |one: &&Progress| one.member_state != MemberState::Voter && cluster.is_sound(one.id);
     if let Some(one) = progress.find(joins) {
-        return Err(format!("{} is still joining {}", one.id, primary.me));
+        return Err(divergence!(
+            [one.id, primary.me],
+            "{} is still joining {}",
+            one.id,
+            primary.me
+        ));
     }
     // The last backup stays.
     let can_remove =
         state.backups.len() > 1 && state.backups.iter().all(|id| cluster.is_sound(*id));
     match state.removals.first().filter(|_| can_remove) {
-        Some(node) => Err(format!("{} still has to remove {node}", primary.me)),
+        Some(node) => Err(divergence!(
+            [primary.me, node],
+            "{} still has to remove {node}",
+            primary.me
+        )),
         None => Ok(()),
     }
 }

@@ -7,8 +7,8 @@ use netsplit::process::Config;
 use netsplit::recovery::majority;
 use netsplit::replication::Tracker;
 use netsplit::{
-    AnswerTimeout, Cloning, Cluster, Extras, FaultModel, GeneratorConfig, Guarantee, Mode,
-    NodeClass, NodeId, Operation, ServerFault, Span,
+    AnswerTimeout, Cloning, Cluster, Divergence, Extras, FaultModel, GeneratorConfig, Guarantee,
+    Mode, NodeClass, NodeId, Operation, ServerFault, Span,
 };
 use netsplit_common::availability::with_operators;
 
@@ -220,6 +220,10 @@ impl Mode for SiblingQuorum {
     }
 
     fn settled(cluster: &impl Cluster<SiblingQuorum>) -> Result<(), String> {
+        Self::convergence(cluster).map_err(|divergence| divergence.text)
+    }
+
+    fn convergence(cluster: &impl Cluster<SiblingQuorum>) -> Result<(), Divergence> {
         convergence::check(cluster)
     }
 }

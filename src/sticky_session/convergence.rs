@@ -1,6 +1,6 @@
 //! Convergence check: once faults are over, the databases agree, and all clients are connected and notified.
 
-use netsplit::{Cluster, NodeId};
+use netsplit::{Cluster, Divergence, NodeId, divergence};
 
 use super::StickySession;
 use super::database::Database;
@@ -42,7 +42,7 @@ pub(super) fn can_serve_alone(cluster: &impl Cluster<StickySession>, survivor: N
 }
 
 /// Checks that each load balancer knows which servers are up.
-fn check_balancers(cluster: &impl Cluster<StickySession>) -> Result<(), String> {
+fn check_balancers(cluster: &impl Cluster<StickySession>) -> Result<(), Divergence> {
     for (id, server) in cluster.up().filter(|(id, _)| cluster.is_sound(*id)) {
         let Server::Balancer(balancer) = server else {
             continue;
@@ -50,7 +50,10 @@ fn check_balancers(cluster: &impl Cluster<StickySession>) -> Result<(), String> 
         let servers = balancer.servers.iter();
         let mut servers = servers.filter(|(server, _)| cluster.is_sound(**server));
         if let Some((server, _)) = servers.find(|(_, health)| health.down_after.is_some()) {
-            return Err(format!("{id} takes {server} for dead, which is up"));
+            return Err(divergence!(
+                [id, server],
+                "{id} takes {server} for dead, which is up"
+            ));
         }
     }
     Ok(())
@@ -60,19 +63,21 @@ fn check_balancers(cluster: &impl Cluster<StickySession>) -> Result<(), String> 
 ///
 /// # Errors
 /// The first difference.
-pub(super) fn check(cluster: &impl Cluster<StickySession>) -> Result<(), String> {
+pub(super) fn check(cluster: &impl Cluster<StickySession>) -> Result<(), Divergence> {
     let (master, database) = master(cluster).ok_or("no database is the master")?;
     for (replica, other) in databases(cluster) {
         if other.log.position != database.log.position {
             let (here, there) = (other.log.position, database.log.position);
-            return Err(format!(
+            return Err(divergence!(
+                [replica, master],
                 "the log of {replica} ends at {here}, that of the master {master} at {there}"
             ));
         }
     }
     let lease = database.lease.map(|seen| seen.lease);
     if databases(cluster).count() > 1 && !lease.is_some_and(|lease| lease.replica_complete) {
-        return Err(format!(
+        return Err(divergence!(
+            [master],
             "the lease of the master {master} does not call the replica complete"
         ));
     }
@@ -82,24 +87,27 @@ pub(super) fn check(cluster: &impl Cluster<StickySession>) -> Result<(), String>
             continue;
         };
         let connected = client.connected();
-        let (connection, server) = connected.ok_or_else(|| format!("{id} is not connected"))?;
+        let (connection, server) =
+            connected.ok_or_else(|| divergence!([id], "{id} is not connected"))?;
         let known = state.sessions.get(id).filter(|session| {
             let at = session.server.map(|server| server.node);
             session.connection == connection && at == Some(server)
         });
         if known.is_none() {
-            return Err(format!(
+            return Err(divergence!(
+                [master, server, id],
                 "{id} is connected to {server}, but the master {master} does not have this connection"
             ));
         }
         if !client.is_idle() {
-            return Err(format!("{id} has unacknowledged operations"));
+            return Err(divergence!([id], "{id} has unacknowledged operations"));
         }
         for (room, posts) in client.rooms() {
             let expected = state.posts(*room);
             if *posts != expected {
                 let (has, expected) = (posts.len(), expected.len());
-                return Err(format!(
+                return Err(divergence!(
+                    [id, master, room],
                     "{id} was notified of other posts than {room} has ({has} notified, {expected} posted)"
                 ));
             }
@@ -109,7 +117,8 @@ pub(super) fn check(cluster: &impl Cluster<StickySession>) -> Result<(), String>
     let up = clients.iter().filter(|id| cluster.client(**id).is_some());
     let up = up.count();
     if connected != up {
-        return Err(format!(
+        return Err(divergence!(
+            [master],
             "the master {master} has a wrong number of clients ({connected} connected, {up} up)"
         ));
     }

@@ -6,8 +6,8 @@ use netsplit::process::Config;
 use netsplit::recovery::majority;
 use netsplit::replication::Tracker;
 use netsplit::{
-    AnswerTimeout, Cloning, Cluster, Conditions, Extras, FaultModel, GeneratorConfig, Guarantee,
-    Mode, NodeClass, NodeId, OpKind, Operation, ServerFault, Span,
+    AnswerTimeout, Cloning, Cluster, Conditions, Divergence, Extras, FaultModel, GeneratorConfig,
+    Guarantee, Mode, NodeClass, NodeId, OpKind, Operation, ServerFault, Span,
 };
 
 use super::client::Client;
@@ -186,6 +186,10 @@ impl Mode for StickySession {
     }
 
     fn settled(cluster: &impl Cluster<StickySession>) -> Result<(), String> {
+        Self::convergence(cluster).map_err(|divergence| divergence.text)
+    }
+
+    fn convergence(cluster: &impl Cluster<StickySession>) -> Result<(), Divergence> {
         convergence::check(cluster)
     }
 }

@@ -1,7 +1,7 @@
 //! Convergence: after the recovery phase, all nodes are connected and hold the same records.
 
 use netsplit::invariant::Cluster;
-use netsplit::{NodeId, SortedMap};
+use netsplit::{Divergence, NodeId, SortedMap, divergence};
 
 use super::ZoneSync;
 use super::module::{Module, SharedZone};
@@ -15,15 +15,17 @@ use super::zone::Zone;
 ///
 /// # Errors
 /// The first difference between two nodes, a missing connection, or a node that is down.
-pub(super) fn converged(cluster: &impl Cluster<ZoneSync>) -> Result<(), String> {
+pub(super) fn converged(cluster: &impl Cluster<ZoneSync>) -> Result<(), Divergence> {
     let must_recover = cluster.servers().iter().filter(|id| cluster.is_sound(**id));
     let process = |&id: &NodeId| {
-        let node = cluster.server(id).ok_or_else(|| format!("{id} is down"))?;
+        let node = cluster
+            .server(id)
+            .ok_or_else(|| divergence!([id], "{id} is down"))?;
         Ok((id, node))
     };
     let nodes = must_recover
         .map(process)
-        .collect::<Result<Vec<_>, String>>()?;
+        .collect::<Result<Vec<_>, Divergence>>()?;
     check_connections(&nodes)?;
     let mut references: SortedMap<(Module, u16), ZoneCopy<'_>> = SortedMap::new();
     for (id, node) in nodes {
@@ -57,14 +59,17 @@ struct ZoneCopy<'a> {
 }
 
 /// Checks that each node replicates to all others. Relays can hide a missing connection for long.
-fn check_connections(nodes: &[(NodeId, &Node)]) -> Result<(), String> {
+fn check_connections(nodes: &[(NodeId, &Node)]) -> Result<(), Divergence> {
     for (id, node) in nodes {
         let is_missing = |other: &&(NodeId, &Node)| {
             let peer = node.peers.get(&other.0);
             other.0 != *id && peer.and_then(Peer::replication).is_none()
         };
         if let Some((other, _)) = nodes.iter().find(is_missing) {
-            return Err(format!("{id} has no connection to {other}"));
+            return Err(divergence!(
+                [id, other],
+                "{id} has no connection to {other}"
+            ));
         }
     }
     Ok(())
@@ -98,7 +103,7 @@ impl ZoneCopy<'_> {
 
 /// Compares two copies of a zone. Records that are expired by one of the clocks do not count: the other node still has them
 /// until its own clock is as far. Nor do the older records that they hide for so long.
-fn compare(module: Module, reference: ZoneCopy<'_>, copy: ZoneCopy<'_>) -> Result<(), String> {
+fn compare(module: Module, reference: ZoneCopy<'_>, copy: ZoneCopy<'_>) -> Result<(), Divergence> {
     let expired_until = copy.node.expired_until.max(reference.node.expired_until);
     let is_live = |record: &&Record| record.deadline() > expired_until;
     let mut records = copy.zone.iter().filter(is_live);
@@ -120,7 +125,8 @@ fn compare(module: Module, reference: ZoneCopy<'_>, copy: ZoneCopy<'_>) -> Resul
                 let of_key = record.filter(|it| Some(it.key) == key);
                 of_key.map_or("missing".into(), Record::to_string)
             };
-            return Err(format!(
+            return Err(divergence!(
+                [copy.id, reference.id, key],
                 "{}: the first record that differs is {} at {}, and {} at {}{}",
                 module.zone(),
                 shown(record),

@@ -5,8 +5,8 @@ use netsplit::injected_bug::InjectedBug;
 use netsplit::process::Config;
 use netsplit::replication::Tracker;
 use netsplit::{
-    Cloning, Cluster, Extras, FaultModel, GeneratorConfig, Guarantee, Mode, NodeClass, NodeId,
-    OpKind, Operation, ServerFault, Span, View,
+    Cloning, Cluster, Divergence, Extras, FaultModel, GeneratorConfig, Guarantee, Mode, NodeClass,
+    NodeId, OpKind, Operation, ServerFault, Span, View,
 };
 
 use super::client::Client;
@@ -249,6 +249,10 @@ impl Mode for ZoneSync {
     }
 
     fn settled(cluster: &impl Cluster<ZoneSync>) -> Result<(), String> {
+        Self::convergence(cluster).map_err(|divergence| divergence.text)
+    }
+
+    fn convergence(cluster: &impl Cluster<ZoneSync>) -> Result<(), Divergence> {
         converged(cluster)
     }
 }

@@ -179,6 +179,14 @@ pub trait Service: Sized + 'static {
     fn settled(_cluster: &impl Cluster<Async<Self>>) -> Result<(), String> {
         Ok(())
     }
+
+    /// The same check with the servers and the key that differ, as in [`Mode::convergence`]. Default: the text of [`Service::settled`].
+    ///
+    /// # Errors
+    /// The first difference.
+    fn convergence(cluster: &impl Cluster<Async<Self>>) -> Result<(), netsplit::Divergence> {
+        Ok(Self::settled(cluster)?)
+    }
 }
 
 /// Operations that a client of this service is asked for, one at a time.
@@ -496,5 +504,9 @@ impl<S: Service> Mode for Async<S> {
 
     fn settled(cluster: &impl Cluster<Self>) -> Result<(), String> {
         S::settled(cluster)
+    }
+
+    fn convergence(cluster: &impl Cluster<Self>) -> Result<(), netsplit::Divergence> {
+        S::convergence(cluster)
     }
 }

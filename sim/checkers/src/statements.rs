@@ -150,14 +150,16 @@ impl Statements {
                     });
                     let each = Vec::from_iter(each).join(", ");
                     let servers = Vec::from_iter(values.iter().map(|(server, _)| *server));
+                    let mut evidence = counterexample!(
+                        ReplicasDiffer,
+                        [servers[..]],
+                        "{} ends as {each}",
+                        name(subject)
+                    );
+                    evidence.key = Some(subject.1.clone()).filter(|key| !key.is_empty());
                     InvariantViolation {
                         invariant: AGREE,
-                        evidence: counterexample!(
-                            ReplicasDiffer,
-                            [servers[..]],
-                            "{} ends as {each}",
-                            name(subject)
-                        ),
+                        evidence,
                     }
                 })
         })

@@ -1,7 +1,7 @@
 //! Convergence check of version 5: the first owner of each service holds exactly the registrations of session servers.
 //! Other data servers may hold anything until they are cleaned up.
 
-use netsplit::{Cluster, NodeId, SortedMap};
+use netsplit::{Cluster, Divergence, NodeId, SortedMap, divergence};
 
 use super::super::SessionData;
 use super::super::publisher_store::{ExpectedRegistrations, PublisherStore};
@@ -23,14 +23,17 @@ pub(in super::super) fn publisher_stores(
 ///
 /// # Errors
 /// The first connection with a pending snapshot.
-pub(in super::super) fn waiting_changes(cluster: &impl Cluster<SessionData>) -> Result<(), String> {
+pub(in super::super) fn waiting_changes(
+    cluster: &impl Cluster<SessionData>,
+) -> Result<(), Divergence> {
     let sound = cluster.up().filter(|(id, _)| cluster.is_sound(*id));
     for (id, server) in sound {
         if let Server::V5Session(session) = server
             && let Some((connection, _)) =
                 session.acceptors.iter().find(|(_, one)| one.is_blocked())
         {
-            return Err(format!(
+            return Err(divergence!(
+                [id],
                 "changes of {connection} wait for a snapshot at {id}"
             ));
         }
@@ -46,7 +49,7 @@ pub(in super::super) fn waiting_changes(cluster: &impl Cluster<SessionData>) -> 
 pub(in super::super) fn owners(
     cluster: &impl Cluster<SessionData>,
     expected: &ExpectedRegistrations,
-) -> Result<(), String> {
+) -> Result<(), Divergence> {
     let sound = cluster.up().filter(|(id, _)| cluster.is_sound(*id));
     let all: SortedMap<NodeId, &V5Data> = sound
         .filter_map(|(id, server)| match server {
@@ -60,10 +63,10 @@ pub(in super::super) fn owners(
     let mut missing = expected.clone();
     for (id, data) in &all {
         if !data.ring.servers().eq(all.keys().copied()) {
-            return Err(format!("{id} knows another list of data servers"));
+            return Err(divergence!([id], "{id} knows another list of data servers"));
         }
         if !data.accepts_writes {
-            return Err(format!("{id} does not accept writes yet"));
+            return Err(divergence!([id], "{id} does not accept writes yet"));
         }
         for (service, datum) in data.store.iter() {
             if !data.owns(service) {
@@ -72,13 +75,19 @@ pub(in super::super) fn owners(
             for one in datum.publishers.values() {
                 let found = missing.remove(&one.id);
                 if found != Some((one.value, one.stamp)) {
-                    return Err(format!("{id} holds {one}, but no session server does"));
+                    return Err(divergence!(
+                        [id, one.id.service],
+                        "{id} holds {one}, but no session server does"
+                    ));
                 }
             }
         }
     }
     match missing.first_key_value() {
         None => Ok(()),
-        Some((register, (value, _))) => Err(format!("no owner holds {register}={value}")),
+        Some((register, (value, _))) => Err(divergence!(
+            [register.service],
+            "no owner holds {register}={value}"
+        )),
     }
 }

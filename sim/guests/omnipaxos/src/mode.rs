@@ -4,8 +4,8 @@ use netsplit::generator::Theme;
 use netsplit::kv::{self, Key, Request, Response, Value};
 use netsplit::recovery::majority;
 use netsplit::{
-    Cluster, Config, Extras, FaultModel, GeneratorConfig, Guarantee, InjectedBug, Mode, NodeClass,
-    NodeId, Operation, Span,
+    Cluster, Config, Divergence, Extras, FaultModel, GeneratorConfig, Guarantee, InjectedBug, Mode,
+    NodeClass, NodeId, Operation, Span, divergence,
 };
 
 use crate::bugs;
@@ -94,12 +94,17 @@ impl Mode for OmniPaxos {
     }
 
     fn settled(cluster: &impl Cluster<OmniPaxos>) -> Result<(), String> {
+        Self::convergence(cluster).map_err(|divergence| divergence.text)
+    }
+
+    fn convergence(cluster: &impl Cluster<OmniPaxos>) -> Result<(), Divergence> {
         let executed = |server: &Server| server.state_machine.executed;
         let most = cluster.up().map(|(_, server)| executed(server)).max();
         let most = most.unwrap_or_default();
         let mut sound = cluster.up().filter(|(id, _)| cluster.is_sound(*id));
         match sound.find(|(_, server)| executed(server) < most) {
-            Some((id, server)) => Err(format!(
+            Some((id, server)) => Err(divergence!(
+                [id],
                 "{id} has executed {} of {most} decided entries",
                 executed(server)
             )),

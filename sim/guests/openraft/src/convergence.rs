@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use netsplit::{Cluster, NodeId};
+use netsplit::{Cluster, Divergence, NodeId, divergence};
 use netsplit_async::Async;
 
 use crate::invariants::joint;
@@ -24,7 +24,7 @@ fn leader(cluster: &impl Cluster<Async<OpenRaft>>) -> Option<(NodeId, Rc<Replica
 ///
 /// # Errors
 /// The first difference.
-pub(crate) fn check(cluster: &impl Cluster<Async<OpenRaft>>) -> Result<(), String> {
+pub(crate) fn check(cluster: &impl Cluster<Async<OpenRaft>>) -> Result<(), Divergence> {
     let Some((leader, replica)) = leader(cluster) else {
         return Err("there is no leader".into());
     };
@@ -32,18 +32,23 @@ pub(crate) fn check(cluster: &impl Cluster<Async<OpenRaft>>) -> Result<(), Strin
     let members = &leading.membership_config;
     let voters = members.membership().get_joint_config();
     if voters.len() > 1 {
-        return Err(format!("the voters are still {}", joint(voters)));
+        return Err(divergence!(
+            [leader],
+            "the voters are still {}",
+            joint(voters)
+        ));
     }
     let end = leading.last_log_index;
     let servers = cluster.servers().iter();
     for id in servers.filter(|id| cluster.is_sound(**id)) {
         let Some(replica) = Replica::of(cluster, *id) else {
-            return Err(format!("{id} is down"));
+            return Err(divergence!([id], "{id} is down"));
         };
         let metrics = replica.metrics();
         let applied = metrics.last_applied.map(|last| last.index);
         if applied != end || metrics.last_log_index != end {
-            return Err(format!(
+            return Err(divergence!(
+                [id, leader],
                 "{id} has applied {}, and its log ends at {}; that of {leader}, the leader, ends at {}",
                 display(applied),
                 display(metrics.last_log_index),
@@ -51,7 +56,8 @@ pub(crate) fn check(cluster: &impl Cluster<Async<OpenRaft>>) -> Result<(), Strin
             ));
         }
         if metrics.membership_config != *members {
-            return Err(format!(
+            return Err(divergence!(
+                [id, leader],
                 "{id} has the members {}, and {leader}, the leader, has {members}",
                 metrics.membership_config
             ));
@@ -61,7 +67,8 @@ pub(crate) fn check(cluster: &impl Cluster<Async<OpenRaft>>) -> Result<(), Strin
         let matching = leading.replication.as_ref();
         let matching = matching.and_then(|matching| *matching.get(&number)?);
         if cluster.is_sound(*id) && matching.map(|last| last.index) != end {
-            return Err(format!(
+            return Err(divergence!(
+                [leader, id],
                 "{id} has the whole log, up to {}, and {leader}, the leader, knows of {}",
                 display(end),
                 display(matching.map(|last| last.index))

@@ -4,8 +4,8 @@ use std::rc::Rc;
 
 use netsplit::generator::Theme;
 use netsplit::{
-    Cluster, Extras, GeneratorConfig, Guarantee, InvariantViolation, NodeId, Operation, Role, Span,
-    SpanRange, kv,
+    Cluster, Divergence, Extras, GeneratorConfig, Guarantee, InvariantViolation, NodeId, Operation,
+    Role, Span, SpanRange, kv,
 };
 use netsplit_async::{Async, AsyncProcess, Memory, Node, Operations, Service};
 use openraft::ServerState;
@@ -137,6 +137,10 @@ impl Service for OpenRaft {
     }
 
     fn settled(cluster: &impl Cluster<Async<OpenRaft>>) -> Result<(), String> {
+        Self::convergence(cluster).map_err(|divergence| divergence.text)
+    }
+
+    fn convergence(cluster: &impl Cluster<Async<OpenRaft>>) -> Result<(), Divergence> {
         convergence::check(cluster)
     }
 }

@@ -4,8 +4,8 @@ use ::raft::eraftpb::EntryType;
 use netsplit::generator::Theme;
 use netsplit::kv::{self, Key, Value};
 use netsplit::{
-    Action, Cluster, Config, Extras, FaultModel, GeneratorConfig, Guarantee, InjectedBug, Mode,
-    NodeClass, NodeId, OpKind, Operation, Span,
+    Action, Cluster, Config, Divergence, Extras, FaultModel, GeneratorConfig, Guarantee,
+    InjectedBug, Mode, NodeClass, NodeId, OpKind, Operation, Span, divergence,
 };
 use netsplit_raft::inspect::InspectReplica;
 use netsplit_raft::log::Index;
@@ -158,11 +158,18 @@ impl Mode for RaftCrate {
     }
 
     fn settled(cluster: &impl Cluster<RaftCrate>) -> Result<(), String> {
+        Self::convergence(cluster).map_err(|divergence| divergence.text)
+    }
+
+    fn convergence(cluster: &impl Cluster<RaftCrate>) -> Result<(), Divergence> {
         let late = cluster
             .up()
             .find(|(id, server)| cluster.is_sound(*id) && server.applied < server.commit());
         match late {
-            Some((id, _)) => Err(format!("{id} has not applied all committed entries")),
+            Some((id, _)) => Err(divergence!(
+                [id],
+                "{id} has not applied all committed entries"
+            )),
             None => convergence::check(cluster),
         }
     }

@@ -267,7 +267,7 @@ impl Environment<'_> {
             self.clients.next_check = self.now + check_interval(since);
             self.clients.agreed = nodes.check_convergence(self).is_ok().then_some(since);
         }
-        match missing.map_or_else(|| nodes.check_convergence(self), Err) {
+        match missing.map_or_else(|| nodes.check_convergence(self), |text| Err(text.into())) {
             Ok(()) if is_held => {
                 self.clients.agreed = Some(since);
                 self.schedule_final_reads(nodes);
@@ -280,19 +280,15 @@ impl Environment<'_> {
             Err(missing) if self.has_timed_out(nodes) => {
                 let progress = self.progress().filter(|_| !is_done).unwrap_or_default();
                 let (blockers, stuck, stopped) = self.blockers();
-                let text = format!(
-                    "not recovered {since} after the fault phase: {missing}{blockers}{progress}"
-                );
-                let evidence = |kind| {
-                    Counterexample::new(kind, text)
-                        .about(&stuck[..])
-                        .about(&stopped[..])
-                };
-                match is_done {
-                    true => self.fail_to_converge(nodes, evidence(ViolationKind::ReplicasDiffer)),
-                    false => {
-                        self.violate(RECOVERS, "operations", evidence(ViolationKind::Unavailable))
-                    }
+                let mut evidence = not_recovered(since, *missing)
+                    .about(&stuck[..])
+                    .about(&stopped[..]);
+                evidence.text.extend([blockers, progress]);
+                if is_done {
+                    self.fail_to_converge(nodes, evidence);
+                } else {
+                    evidence.kind = ViolationKind::Unavailable;
+                    self.violate(RECOVERS, "operations", evidence);
                 }
             }
             Err(_) if is_done => {
@@ -365,11 +361,7 @@ impl Environment<'_> {
                     self.schedule_final_reads(nodes);
                 }
                 Err(missing) if self.now >= self.clients.deadline => {
-                    let text = format!("not recovered {since} after the fault phase: {missing}");
-                    self.fail_to_converge(
-                        nodes,
-                        Counterexample::new(ViolationKind::ReplicasDiffer, text),
-                    );
+                    self.fail_to_converge(nodes, not_recovered(since, *missing));
                 }
                 Err(_) => nodes.schedule(self.now + check_interval(since), EnvEvent::CheckRecovery),
             },
@@ -475,4 +467,10 @@ impl Environment<'_> {
         let (stopped, stops): (Vec<_>, Vec<_>) = stopped.unzip();
         (waits.chain(stops).collect(), stuck, stopped)
     }
+}
+
+/// The evidence of a recovery that still lacks this, so long after the fault phase.
+fn not_recovered(since: Span, mut missing: Counterexample) -> Counterexample {
+    missing.text = format!("not recovered {since} after the fault phase: {missing}");
+    missing
 }

@@ -6,7 +6,9 @@
 
 use std::hash::Hasher;
 
-use netsplit::{Counterexample, LossyQueue, MachineEvent, NodeId, StreamId, Time, Violation};
+use netsplit::{
+    Counterexample, Divergence, LossyQueue, MachineEvent, NodeId, StreamId, Time, Violation,
+};
 use rustc_hash::FxHasher;
 
 use super::client_driver::ClientDriver;
@@ -156,7 +158,7 @@ pub(crate) trait Processes {
     ///
     /// # Errors
     /// The first disagreement.
-    fn check_convergence(&self, env: &Environment) -> Result<(), String>;
+    fn check_convergence(&self, env: &Environment) -> Result<(), Divergence>;
     /// See [`Mode::backlog`](netsplit::Mode::backlog).
     fn backlog(&self, env: &Environment) -> u64;
     /// See [`netsplit::Extras::choose_request`].

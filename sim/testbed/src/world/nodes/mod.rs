@@ -18,8 +18,8 @@ mod views;
 mod watched;
 
 use netsplit::{
-    Effect, Input, InvariantViolation, LossyQueue, MachineEvent, Mode, NodeId, Now, Outbox,
-    Outcome, Process, Time,
+    Divergence, Effect, Input, InvariantViolation, LossyQueue, MachineEvent, Mode, NodeId, Now,
+    Outbox, Outcome, Process, Time,
 };
 
 use self::any_message::{AnyMessage, Boxes};
@@ -463,8 +463,8 @@ impl<M: Mode> Processes for Nodes<'_, M> {
         shows_loss
     }
 
-    fn check_convergence(&self, env: &Environment) -> Result<(), String> {
-        M::settled(&self.view(env))
+    fn check_convergence(&self, env: &Environment) -> Result<(), Divergence> {
+        M::convergence(&self.view(env))
     }
 
     fn clients_choose(&self) -> bool {
