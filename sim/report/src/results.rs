@@ -8,6 +8,7 @@ use std::hash::Hasher;
 use std::path::Path;
 
 use netsplit::Span;
+use netsplit::violation::Mention;
 use netsplit_testbed::run::{Run, Runnable, Summary, Verdict, percentile};
 use rustc_hash::FxHasher;
 use toml::{Table, Value};
@@ -232,13 +233,13 @@ fn off(text: &str) -> String {
 /// events at that time, rare ones first.
 fn told(run: &Run, trace: &[Entry]) -> String {
     let first = run.violations.first();
+    let nodes = first.map_or(&[][..], |violation| &violation.evidence.nodes);
+    let cited = first
+        .iter()
+        .flat_map(|violation| &violation.evidence.operations);
     // Operations of later lines, which the page leaves out, would take the place of the faults.
-    let evidence = first
-        .and_then(|it| it.evidence.text.lines().next())
-        .unwrap_or_default();
-    // Operations and nodes are printed in the same form everywhere.
-    let is_separator = |c: char| !c.is_alphanumeric() && c != '#';
-    let named: BTreeSet<&str> = evidence.split(is_separator).collect();
+    let cited = cited.filter(|cited| !matches!(cited.mention, Mention::Line(_)));
+    let operations = BTreeSet::from_iter(cited.map(|cited| cited.id));
     let kind = |entry: &Entry| -> String {
         let text = entry.message.chars();
         text.filter(|c| !c.is_ascii_digit()).collect()
@@ -249,15 +250,14 @@ fn told(run: &Run, trace: &[Entry]) -> String {
     }
     let rank = |entry: &Entry| -> Option<u8> {
         if let Some(operation) = entry.operation {
-            let name = operation.to_string();
-            return named.contains(name.as_str()).then_some(0);
+            return operations.contains(&operation).then_some(0);
         }
         let is_rare = frequency
             .get(&kind(entry))
             .is_some_and(|times| *times <= RARE);
         match entry.node {
             _ if entry.is_fault => Some(1),
-            Some(node) if is_rare && named.contains(&*node.to_string()) => Some(2),
+            Some(node) if is_rare && nodes.contains(&node) => Some(2),
             _ if is_rare => Some(3),
             _ => None,
         }
@@ -286,6 +286,7 @@ fn told(run: &Run, trace: &[Entry]) -> String {
     let lines = indices.iter().map(|index| cut(&trace[*index].to_string()));
     let mut text: String = lines.collect();
     if let Some(violation) = first {
+        let evidence = violation.evidence.text.lines().next().unwrap_or_default();
         let _ = writeln!(
             text,
             "{:>12}  VIOLATED {}: {evidence}",

@@ -182,8 +182,8 @@ pub(super) fn warn_of_refused_choices(mode: &dyn AnyMode) {
 /// A list item for each violation of a result. The first has its operations and last steps, if they are known.
 fn violations(swept: &SeedResult, mut brief: Option<Brief>) -> String {
     let item = |(broken, evidence): &(String, String)| {
-        let item = match brief.take().zip(evidence.split_once(": ")) {
-            Some((brief, (at, _))) => brief.item(&format!("{broken} {at}: ")),
+        let item = match brief.take() {
+            Some(brief) => brief.item(&format!("{broken} at {}: ", brief.at)),
             None => list_item(&format!("{broken} {evidence}")),
         };
         item + "\n"

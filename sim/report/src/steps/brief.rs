@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::sync::Mutex;
 
+use netsplit::Time;
 use netsplit::violation::{Cited, Mention};
 use netsplit_testbed::run::{Run, Runnable};
 use netsplit_testbed::world::runtime::Backend;
@@ -30,6 +31,8 @@ static KEPT: Mutex<BTreeMap<(String, u64), Brief>> = Mutex::new(BTreeMap::new())
 pub struct Brief {
     /// Its text as the run has it.
     told: String,
+    /// Its time.
+    pub at: Time,
     /// Its first case, in which the drawn operations are only named by their numbers.
     evidence: String,
     /// The lines below that.
@@ -103,6 +106,7 @@ impl Brief {
         }
         Some(Brief {
             told: violation.text(),
+            at: violation.at,
             evidence: sentence,
             details,
             notes: violation.notes.clone(),
