@@ -26,6 +26,8 @@
 use std::fmt;
 use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
+
 use crate::kv::Key;
 use crate::process::{Outcome, Protocol};
 use crate::{NegativeControl, NodeId, OpArgs, OpId, Time, ViolationKind};
@@ -315,15 +317,46 @@ pub struct Judgement {
     pub judged: u64,
     /// All acknowledged writes that a violation has lost. The report of real servers lists them.
     pub lost: Vec<OpId>,
-    /// What the checker has found and its rule allows, such as elements that were delivered twice. The user gets each as a note. A
-    /// sentence that ends in a colon and a count, as in `elements that came twice: 3`, is added up with those that say the same.
-    pub allowed: Vec<String>,
+    /// What the checker has found and its rule allows, such as elements that were delivered twice. The user gets each as a note.
+    pub allowed: Vec<Allowed>,
     /// What has gone wrong, if the guarantee is violated.
     pub kind: ViolationKind,
     /// The key that a violation is about, if it is about one.
     pub key: Option<String>,
     /// Further cases of a violation. Each begins a line of its own under the evidence.
     pub notes: Vec<String>,
+}
+
+/// Something that a checker has found, and its rule allows.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Allowed {
+    /// What it is, such as `elements that came twice`.
+    pub what: String,
+    /// How often it has happened, if it is counted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub count: Option<u64>,
+}
+
+impl Allowed {
+    /// Adds what another part of a history, or another run, has allowed. Counts of the same thing are added up.
+    pub fn add_all(all: &mut Vec<Allowed>, more: &[Allowed]) {
+        for new in more {
+            match all.iter_mut().find(|known| known.what == new.what) {
+                Some(known) => {
+                    let added = new.count.unwrap_or(0);
+                    known.count = known.count.map(|count| count.saturating_add(added));
+                }
+                None => all.push(new.clone()),
+            }
+        }
+    }
+}
+
+impl fmt::Display for Allowed {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.what)?;
+        self.count.map_or(Ok(()), |count| write!(f, ": {count}"))
+    }
 }
 
 /// Whether a history keeps a guarantee.

@@ -36,7 +36,7 @@ pub mod time;
 pub mod violation;
 
 pub use bench_profile::BenchProfile;
-pub use custom_guarantee::{ClientHistory, ClientOperation, CustomGuarantee, Judgement};
+pub use custom_guarantee::{Allowed, ClientHistory, ClientOperation, CustomGuarantee, Judgement};
 pub use extras::{Cloning, Extras};
 pub use failure_detector::Membership;
 pub use generator::GeneratorConfig;

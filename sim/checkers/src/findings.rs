@@ -1,7 +1,7 @@
 //! Results of checkers.
 
 use netsplit::custom_guarantee::Verdict;
-use netsplit::{Counterexample, Judgement, OpId, Time, ViolationKind};
+use netsplit::{Allowed, Counterexample, Judgement, OpId, Time, ViolationKind};
 
 /// What a checker has found. Any anomaly is a violation; without one, the history is valid unless it is `unknown`.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -26,7 +26,7 @@ pub struct Findings {
     /// Sentences for the reader, such as a hint at an option.
     pub notes: Vec<String>,
     /// What the checker has found and its rule allows, as in [`Judgement::allowed`]. The user gets these also if the history is valid.
-    pub allowed: Vec<String>,
+    pub allowed: Vec<Allowed>,
     /// Whether the history can have more violations than the anomalies count.
     pub(crate) is_abridged: bool,
     /// Time of the earliest violation, if the checker knows it. Otherwise the prefixes of the history are searched for it.
@@ -171,26 +171,9 @@ impl Findings {
 
     /// Tells the user how often something has happened that the rule allows, unless it never has.
     pub fn allow(&mut self, what: &str, count: usize) {
-        (self.allowed).extend((count > 0).then(|| format!("{what}: {count}")));
-    }
-
-    /// Adds what another part of the history, or another run, has [allowed](Self::allowed). Counts of the same thing are added up.
-    pub fn add_allowed(all: &mut Vec<String>, more: &[String]) {
-        fn parts(sentence: &str) -> (&str, Option<u64>) {
-            let counted = sentence.rsplit_once(": ");
-            let counted = counted.and_then(|(what, count)| Some((what, Some(count.parse().ok()?))));
-            counted.unwrap_or((sentence, None))
-        }
-        for sentence in more {
-            let (what, count) = parts(sentence);
-            match all.iter_mut().find(|known| parts(known).0 == what) {
-                Some(known) => {
-                    if let Some((before, count)) = parts(known).1.zip(count) {
-                        *known = format!("{what}: {}", before.saturating_add(count));
-                    }
-                }
-                None => all.push(sentence.clone()),
-            }
+        if count > 0 {
+            let (what, count) = (what.to_owned(), Some(count as u64));
+            self.allowed.push(Allowed { what, count });
         }
     }
 
@@ -336,9 +319,14 @@ mod tests {
         let mut findings = Findings::default();
         findings.allow("repeats", 2);
         findings.allow("gaps", 0);
-        let more = ["slow: very", "repeats: 3", "slow: very"].map(str::to_owned);
-        Findings::add_allowed(&mut findings.allowed, &more);
-        assert_eq!(findings.allowed, ["repeats: 5", "slow: very"]);
+        let more = [("slow: 1", None), ("repeats", Some(3)), ("slow: 1", None)];
+        let more = more.map(|(what, count)| Allowed {
+            what: what.to_owned(),
+            count,
+        });
+        Allowed::add_all(&mut findings.allowed, &more);
+        let told = Vec::from_iter(findings.allowed.iter().map(Allowed::to_string));
+        assert_eq!(told, ["repeats: 5", "slow: 1"]);
     }
 
     #[test]

@@ -93,7 +93,7 @@ pub fn key_and_value(source: &Source, at: Range<usize>) -> (Option<Form<'_>>, Op
 }
 
 /// A part of the event that was read at this position, which the reader has not kept.
-pub fn part<'a>(source: &'a Source, at: Range<usize>, name: &str) -> Option<Form<'a>> {
+pub(crate) fn part<'a>(source: &'a Source, at: Range<usize>, name: &str) -> Option<Form<'a>> {
     if !source.text[at.clone()].contains(name) {
         return None;
     }

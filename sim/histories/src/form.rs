@@ -1,8 +1,10 @@
-//! Values of a history as they are written, with their positions.
+//! Values of a history as they are written, with their positions. Those of a run have no position.
 
 use std::borrow::Cow;
 use std::fmt;
 use std::ops::Range;
+
+use crate::Datum;
 
 /// The length above which the middle of a value is left out.
 const MAX_VALUE_LENGTH: usize = 40;
@@ -23,12 +25,16 @@ pub enum FormKind<'a> {
     Nil,
     /// A number, a symbol or a character.
     Plain(&'a str),
+    /// A whole number of a run. That of a file is [`FormKind::Plain`], since it can have any size.
+    Int(i64),
     /// A keyword, without its colon.
     Keyword(&'a str),
     /// A keyword that has its namespace from the map around it, as in `#:a{:x 1}`: the namespace, and the name.
     Qualified(Box<(&'a str, &'a str)>),
     /// A string, without its quotes.
     Text(&'a str),
+    /// A string of a run with a character that a file would escape.
+    Unescaped(&'a str),
     /// A vector or a list.
     List(Box<[Form<'a>]>),
     /// A set.
@@ -44,11 +50,19 @@ impl<'a> Form<'a> {
         Form { kind, at }
     }
 
+    /// A whole number of a run.
+    pub(crate) fn int(number: i64) -> Form<'a> {
+        let kind = FormKind::Int(number);
+        Form { kind, at: 0..0 }
+    }
+
     /// The name in a keyword, or in a string, which JSON uses instead.
     #[inline]
     pub fn name(&self) -> Option<&'a str> {
         match &self.kind {
-            FormKind::Keyword(name) | FormKind::Text(name) => Some(name),
+            FormKind::Keyword(name) | FormKind::Text(name) | FormKind::Unescaped(name) => {
+                Some(name)
+            }
             FormKind::Qualified(parts) => Some(parts.1),
             _ => None,
         }
@@ -109,6 +123,30 @@ impl<'a> Form<'a> {
     }
 }
 
+impl<'a> From<&'a Datum> for Form<'a> {
+    fn from(datum: &'a Datum) -> Form<'a> {
+        let needs_escape = |character: char| matches!(character, '"' | '\\' | ..' ');
+        let kind = match datum {
+            Datum::Nil => FormKind::Nil,
+            Datum::Int(number) => FormKind::Int(*number),
+            Datum::Plain(text) => FormKind::Plain(text),
+            Datum::Keyword(name) => FormKind::Keyword(name),
+            Datum::Text(text) if text.contains(needs_escape) => FormKind::Unescaped(text),
+            Datum::Text(text) => FormKind::Text(text),
+            Datum::List(elements) => FormKind::List(elements.iter().map(Form::from).collect()),
+            Datum::Map(entries) => {
+                let entries = entries.iter();
+                FormKind::Map(
+                    entries
+                        .map(|(key, value)| (key.into(), value.into()))
+                        .collect(),
+                )
+            }
+        };
+        Form { kind, at: 0..0 }
+    }
+}
+
 /// The canonical form: equal values are written alike, whatever the order in a set or a map.
 impl fmt::Display for Form<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -116,9 +154,11 @@ impl fmt::Display for Form<'_> {
         match &self.kind {
             FormKind::Nil => f.write_str("nil"),
             FormKind::Plain(text) => f.write_str(text),
+            FormKind::Int(number) => write!(f, "{number}"),
             FormKind::Keyword(name) => write!(f, ":{name}"),
             FormKind::Qualified(parts) => write!(f, ":{}/{}", parts.0, parts.1),
             FormKind::Text(text) => write!(f, "\"{}\"", with_canonical_escapes(text)),
+            FormKind::Unescaped(text) => Datum::Text((*text).to_owned()).fmt(f),
             FormKind::List(forms) => write!(f, "[{}]", all(forms).join(" ")),
             FormKind::Set(forms) => {
                 let mut elements = all(forms);
@@ -172,4 +212,21 @@ pub fn shortened(value: &str, limit: usize) -> String {
         .chain([' ', '.', '.', '.', ' '].iter())
         .chain(end)
         .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use netsplit_format::source::Source;
+
+    use super::*;
+
+    #[test]
+    fn value_of_a_run_has_the_canonical_form_of_its_text() {
+        let json =
+            r#"[0, {"b": [null, -3, 1.5, true, 18446744073709551616], "a\n": ["\\u0061", "é\""]}]"#;
+        let datum = Datum::from_json(json).unwrap();
+        let source = Source::new("history.edn", datum.to_string());
+        let parsed = crate::parse(&source).unwrap();
+        assert_eq!(Form::from(&datum).to_string(), parsed[0].to_string());
+    }
 }

@@ -2,10 +2,12 @@
 
 use std::ops::Range;
 
-use netsplit::SortedMap;
+use netsplit::{SortedMap, Time};
 use netsplit_format::source::Source;
 
+use super::events::part;
 use super::form::{Form, short};
+use super::run::RunOperation;
 use super::timestamp::Timestamp;
 use netsplit_checkers::sort::SortByNumber;
 
@@ -34,6 +36,8 @@ pub struct Operation<'a> {
     pub is_final: bool,
     /// Whether it is a `cas` that has failed because its key did not hold the old value, and not for some other reason.
     pub is_mismatch: bool,
+    /// The operation of a run that it stands for. Its positions in the file are empty then.
+    pub(crate) in_run: Option<&'a RunOperation<'a>>,
 }
 
 /// Place and time of an event.
@@ -62,6 +66,15 @@ impl Stamp {
             length: u32::try_from(at.len()).unwrap_or(0),
             line,
             nanos: time.and_then(Timestamp::whole).unwrap_or(u64::MAX),
+        }
+    }
+
+    /// That of the event of a run with this position.
+    pub(crate) fn in_run(position: u64, at: Time) -> Stamp {
+        Stamp {
+            line: position as u32 + 1,
+            nanos: at.as_nanos(),
+            ..Stamp::NONE
         }
     }
 
@@ -107,6 +120,14 @@ pub(crate) struct KeyEffect<'a> {
 }
 
 impl<'a> Operation<'a> {
+    /// A part of the invocation or of the completion that only few events have.
+    pub fn part(&self, source: &'a Source, name: &str) -> Option<Form<'a>> {
+        match self.in_run {
+            Some(operation) => operation.part(name).map(Form::from),
+            None => (self.stamps.iter()).find_map(|stamp| part(source, stamp.bytes(), name)),
+        }
+    }
+
     /// The value of the response.
     #[inline]
     pub fn output(&self) -> Option<&Form<'a>> {

@@ -46,8 +46,8 @@
 //! invocation with its completion, in the order of `timestamp` if need be. `porcupine` and `etcd` read operations, and `revocation`
 //! resolves the leases of etcd. `reader` chooses among them, and returns a `history`; `stream` hands over one operation at a time.
 //!
-//! A run has no file to borrow from, so its clients use the owned values of `datum` and `op`. `op` writes them as EDN, and
-//! [`json_lines`] writes the calls of a key-value store.
+//! A run has no file to borrow from, so its clients use the owned values of `datum` and `op`. `run` makes the same operations of them
+//! as a reader does of a file, and writes them as EDN. [`json_lines`] writes the calls of a key-value store.
 
 mod datum;
 mod edn;
@@ -63,19 +63,21 @@ mod pairing;
 mod porcupine;
 mod reader;
 mod revocation;
+mod run;
 mod stream;
 mod timestamp;
 mod vocabulary;
 
 pub use self::datum::Datum;
 pub use self::edn::parse;
-pub use self::events::{EVENT_HELP, MISMATCH, is_lines, key_and_value, part};
+pub use self::events::{EVENT_HELP, MISMATCH, is_lines, key_and_value};
 pub use self::file::decode;
 pub use self::form::{Form, FormKind, bare, short, shortened, with_canonical_escapes};
 pub use self::history::{Operation, Outcome, RecordedHistory, Stamp, number_of_event};
 pub use self::input::InputLimit;
-pub use self::op::{Op, OpEvent, edn_lines};
+pub use self::op::Op;
 pub use self::pairing::names_another;
 pub use self::reader::find_keys;
+pub use self::run::{RunOperation, edn_lines};
 pub use self::stream::{History, Sink};
 pub use self::vocabulary::Vocabulary;

@@ -1,8 +1,6 @@
-//! Operations in Jepsen's shape, and a history of them as Maelstrom writes it to `history.edn`.
+//! Operations in Jepsen's shape.
 
-use std::fmt::{self, Write};
-
-use netsplit::custom_guarantee::Position;
+use std::fmt;
 
 use crate::Datum;
 
@@ -54,45 +52,4 @@ impl Datum {
         let steps = steps.filter(|it| !it.is_empty());
         steps.map_or_else(|| self.to_string(), |it| it.join(", "))
     }
-}
-
-/// The invocation or the completion of an [`Op`].
-#[derive(Clone, Debug)]
-pub struct OpEvent<'a> {
-    /// Its place among all events, and its time.
-    pub position: Position,
-    /// `invoke`, `ok`, `fail` or `info`.
-    pub kind: &'static str,
-    /// The number of the client.
-    pub process: u32,
-    /// The operation.
-    pub op: &'a Op,
-    /// The value, without the key.
-    pub value: &'a Datum,
-    /// Further entries of its map, such as `error`.
-    pub parts: Vec<(&'static str, Datum)>,
-}
-
-/// The text of a history, one event a line. A key stands before its value, as Jepsen's independent keys do.
-pub fn edn_lines(mut events: Vec<OpEvent<'_>>) -> String {
-    events.sort_by_key(|event| event.position);
-    let mut text = String::new();
-    for (index, event) in events.iter().enumerate() {
-        let (time, kind) = (event.position.at.as_nanos(), event.kind);
-        let (process, f, value) = (event.process, event.op.f, event.value);
-        // Writing to a string cannot fail.
-        let _ = write!(
-            text,
-            "{{:index {index}, :time {time}, :type :{kind}, :process {process}, :f :{f}, :value "
-        );
-        let _ = match event.op.key {
-            Some(key) => write!(text, "[{key} {value}]"),
-            None => write!(text, "{value}"),
-        };
-        for (name, part) in &event.parts {
-            let _ = write!(text, ", :{name} {part}");
-        }
-        text += "}\n";
-    }
-    text
 }

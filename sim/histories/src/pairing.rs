@@ -356,6 +356,7 @@ fn invocation<'a>(
         returned: u64::MAX,
         stamps: [event.stamp(), Stamp::NONE],
         is_final: event.is_final,
+        in_run: None,
         is_mismatch: false,
     })
 }

@@ -117,16 +117,16 @@ pub(crate) fn read<'a>(
                 returned: returned.map_or(u64::MAX, |_| position + 1),
                 stamps: [stamp(Some(called)), stamp(returned)],
                 is_final: false,
+                in_run: None,
             });
         }
     }
-    let notes = assumptions(forms, &operations);
     let mut recorded = RecordedHistory {
+        notes: assumptions(forms, &operations),
         skipped: SortedMap::new(),
         operations,
         places,
         unit,
-        notes,
         unchecked: unchecked(forms),
         // All fields of an input are known, so it has no key.
         is_one_object: true,

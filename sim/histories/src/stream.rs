@@ -7,6 +7,7 @@ use super::events::{self, Parts, Skipped};
 use super::history::{Operation, RecordedHistory, line_ends};
 use super::pairing::Pairing;
 use super::reader;
+use super::run::{self, RunOperation};
 use super::timestamp::Timestamp;
 use super::vocabulary::Vocabulary;
 
@@ -110,10 +111,12 @@ pub trait Sink<'a> {
 
 /// A history that can be read several times.
 pub struct History<'a> {
-    /// Its file.
+    /// Its file. That of a run is empty.
     pub source: &'a Source,
     /// The operations that the reader knows.
     pub names: Vocabulary,
+    /// Its operations, if it is that of a run.
+    pub run: Option<&'a [RunOperation<'a>]>,
     /// What the last reading found. It has no operations if they were streamed.
     recorded: Option<RecordedHistory<'a>>,
     is_in_memory: bool,
@@ -125,8 +128,17 @@ impl<'a> History<'a> {
         History {
             source,
             names,
+            run: None,
             recorded: None,
             is_in_memory: false,
+        }
+    }
+
+    /// The history of a run, whose operations are in the order of their invocation. Errors name `source`, which is not read.
+    pub fn of_run(source: &'a Source, run: &'a [RunOperation<'a>]) -> History<'a> {
+        History {
+            run: Some(run),
+            ..History::new(source, Vocabulary::default())
         }
     }
 
@@ -137,9 +149,10 @@ impl<'a> History<'a> {
 
     /// The history with all its operations.
     pub fn in_memory(&mut self) -> Result<&mut RecordedHistory<'a>, ScenarioError> {
-        let recorded = match self.recorded.take().filter(|_| self.is_in_memory) {
-            Some(recorded) => recorded,
-            None => reader::read(self.source, self.names)?,
+        let recorded = match (self.recorded.take(), self.run) {
+            (Some(recorded), _) if self.is_in_memory => recorded,
+            (_, Some(operations)) => run::read(operations),
+            _ => reader::read(self.source, self.names)?,
         };
         self.is_in_memory = true;
         Ok(self.recorded.insert(recorded))
@@ -152,6 +165,10 @@ impl<'a> History<'a> {
         new_sink: impl Fn() -> S,
     ) -> Result<(S, &RecordedHistory<'a>), ScenarioError> {
         let mut sink = new_sink();
+        if let Some(operations) = self.run.filter(|_| !self.is_in_memory) {
+            let recorded = run::stream(operations, &mut sink)?;
+            return Ok((sink, self.recorded.insert(recorded)));
+        }
         if !self.is_in_memory && !events::is_lines(self.source, self.names) {
             if let Some(recorded) = self.stream(&mut sink)? {
                 return Ok((sink, self.recorded.insert(recorded)));

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use netsplit::Allowed;
 use netsplit::plural::counted;
-use netsplit_checkers::Findings;
 use netsplit_testbed::run::claims::{ClaimKind, Claims, Evidence, Ledger, Tally, WORKLOAD};
 use netsplit_testbed::run::tested::unit_of;
 use netsplit_testbed::world::RECOVERS;
@@ -33,7 +33,7 @@ pub struct SeedCoverage {
     pub absent: Vec<String>,
     /// What checkers have found, and their rules allow.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub allowed: Vec<String>,
+    pub allowed: Vec<Allowed>,
     /// All other claims.
     #[serde(default, skip_serializing_if = "Claims::is_empty")]
     pub claims: Claims,
@@ -109,7 +109,7 @@ pub struct Coverage {
     /// Their claims.
     pub ledger: Ledger,
     /// What checkers have found in them, and their rules allow.
-    pub allowed: Vec<String>,
+    pub allowed: Vec<Allowed>,
     /// The events that none has had.
     absent: Vec<String>,
 }
@@ -121,7 +121,7 @@ impl Coverage {
             self.absent.clone_from(&seed.absent);
         }
         self.absent.retain(|it| seed.absent.contains(it));
-        Findings::add_allowed(&mut self.allowed, &seed.allowed);
+        Allowed::add_all(&mut self.allowed, &seed.allowed);
         self.ledger.add(&seed.to_claims());
     }
 

@@ -102,7 +102,9 @@ fn loss_on_keys_that_the_workload_has_left_behind_is_found() {
 fn final_reads_find_replica_that_no_client_asks() {
     for data in ["set", "counter"] {
         let options = format!("data = '{data}', flaw = 'deaf_replica'");
-        assert_violates(&options, "", &format!("eventual_{data}"), " at n2 -> ");
+        for run in assert_violates(&options, "", &format!("eventual_{data}"), " at n2 -> ") {
+            assert!(run.violations[0].evidence.key.is_some(), "{data}");
+        }
     }
 }
 

@@ -8,7 +8,7 @@
 //! | `workload`, `list/` | what a workload declares, and all that do |
 //! | `generator` | the operations of a run |
 //! | `check/` | [`check()`] of a history file: finds its workload and its keys, and makes the report |
-//! | `run` | the same check as the guarantee of a mode |
+//! | `run` | the same check on the values of a run, as the guarantee of a mode |
 //! | [`calls`] | any workload as the requests and responses of a mode, for real servers and tests |
 //! | [`typed`] | workloads with requests and responses in Rust, for the modes and services of users |
 

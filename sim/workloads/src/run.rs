@@ -1,7 +1,7 @@
 //! A workload as the guarantee of a mode.
 //!
-//! A run is judged by the text of its history. So a workload has one conversion for files and runs, and the stored `history.edn` of a run
-//! has all that its verdict rests on.
+//! The operations of a run reach a workload in the same form as those of a file. So a workload has one conversion for both, and the stored
+//! `history.edn` of a run has all that its verdict rests on.
 
 use netsplit::custom_guarantee::Closing;
 use netsplit::{
@@ -10,11 +10,14 @@ use netsplit::{
 };
 use netsplit_checkers::{Anomaly, Findings};
 use netsplit_format::source::{ScenarioError, Source};
-use netsplit_histories::{Datum, MISMATCH, Op, OpEvent, edn_lines};
+use netsplit_histories::{Datum, History, MISMATCH, Op, RunOperation, edn_lines};
 
-use crate::check::{Check, history_of};
+use crate::check::{Check, renumber};
 use crate::workload::Done;
 use crate::{CheckOptions, Workload};
+
+/// The anomaly of a response that is no answer to its request.
+pub(crate) const MALFORMED: &str = "malformed-response";
 
 /// A request of a mode, and its response, in the terms of a workload.
 #[derive(Clone, Debug)]
@@ -48,12 +51,32 @@ pub type View<P> = for<'a> fn(
     Option<&'a <P as Protocol>::Response>,
 ) -> Option<Seen<'a>>;
 
-/// An operation of a run, as it was invoked and as it has ended.
-struct Viewed<'a> {
-    id: OpId,
-    client: NodeId,
-    invocation: OpEvent<'a>,
-    completion: Option<OpEvent<'a>>,
+/// Numbers of the clients. As in Jepsen, a client gets a higher one after an operation of unknown outcome, which may take effect after
+/// its later ones.
+pub(crate) struct Processes {
+    clients: u32,
+    current: SortedMap<NodeId, u32>,
+}
+
+impl Processes {
+    pub(crate) fn of<P: Protocol>(history: &ClientHistory<'_, P>) -> Processes {
+        let numbers = history.operations.iter().map(|it| it.client.number());
+        Processes {
+            clients: numbers.max().unwrap_or(0),
+            current: SortedMap::new(),
+        }
+    }
+
+    /// The number of a client for its next operation.
+    pub(crate) fn next(&mut self, client: NodeId, is_unknown: bool) -> u32 {
+        let first = client.number().saturating_sub(1);
+        let current = self.current.entry(client).or_insert(first);
+        let process = *current;
+        if is_unknown {
+            *current += self.clients;
+        }
+        process
+    }
 }
 
 /// The operations of a history that belong to the workload. With `is_closed`, only the closing reads are final.
@@ -62,63 +85,34 @@ fn viewed<'a, P: Protocol>(
     history: &ClientHistory<'a, P>,
     view: View<P>,
     is_closed: bool,
-) -> Vec<Viewed<'a>> {
+) -> Vec<RunOperation<'a>> {
+    let mut processes = Processes::of(history);
     let one = |operation: &ClientOperation<'a, P>| {
-        let is_final = match is_closed {
-            true => operation.is_closing_read,
-            false => operation.is_final_read,
-        };
-        let event = |position, kind, mut seen: Seen<'a>, value: Option<&'a Datum>| {
-            let mark = is_final.then(|| ("final?", true.into()));
-            seen.parts.extend(mark);
-            OpEvent {
-                position,
-                kind,
-                process: 0,
-                op: seen.op,
-                value: value.unwrap_or(&seen.op.value),
-                parts: seen.parts,
-            }
-        };
         let invoked = view(operation.request, None)?;
-        let ended = view(operation.request, operation.response())?;
-        let is_write = (workload.operation(ended.op.f)).is_some_and(|it| it.kind == OpKind::Write);
-        let (kind, value) = match (&operation.outcome, &ended.outcome) {
-            (Outcome::Ok(_), Outcome::Ok(value)) => ("ok", (!is_write).then_some(*value)),
-            (Outcome::Failed, _) | (Outcome::Ok(_), Outcome::Failed) => ("fail", None),
-            _ => ("info", None),
+        let Seen { op, outcome, parts } = view(operation.request, operation.response())?;
+        let is_write = (workload.operation(op.f)).is_some_and(|it| it.kind == OpKind::Write);
+        let outcome = match (&operation.outcome, outcome) {
+            (Outcome::Ok(_), Outcome::Ok(_)) if is_write => Outcome::Ok(&op.value),
+            (Outcome::Ok(_), outcome) => outcome,
+            (Outcome::Failed, _) => Outcome::Failed,
+            (Outcome::Unknown, _) => Outcome::Unknown,
         };
-        Some(Viewed {
+        let process = processes.next(operation.client, outcome == Outcome::Unknown);
+        Some(RunOperation {
             id: operation.id,
-            client: operation.client,
-            invocation: event(operation.invoked, "invoke", invoked, None),
-            completion: (operation.ended).map(|at| event(at, kind, ended, value)),
+            process: process.to_string(),
+            op,
+            outcome,
+            invoked: operation.invoked,
+            ended: operation.ended,
+            is_final: match is_closed {
+                true => operation.is_closing_read,
+                false => operation.is_final_read,
+            },
+            parts: [invoked.parts, parts],
         })
     };
     history.operations.iter().filter_map(one).collect()
-}
-
-/// As in Jepsen, a client gets a higher process number after an unknown outcome.
-fn text_of(operations: Vec<Viewed<'_>>, error: &dyn Fn(OpId) -> Option<Datum>) -> String {
-    let clients = operations.iter().map(|it| it.client.number()).max();
-    let (mut processes, mut events) = (SortedMap::new(), Vec::new());
-    for mut it in operations {
-        let first = it.client.number().saturating_sub(1);
-        let process = processes.entry(it.client).or_insert(first);
-        it.invocation.process = *process;
-        if let Some(completion) = &mut it.completion {
-            completion.process = *process;
-            if let Some(error) = error(it.id) {
-                completion.parts.retain(|it| it.0 != "error");
-                completion.parts.push(("error", error));
-            }
-        }
-        if it.completion.as_ref().is_none_or(|it| it.kind == "info") {
-            *process += clients.unwrap_or(0);
-        }
-        events.extend([it.invocation].into_iter().chain(it.completion));
-    }
-    edn_lines(events)
 }
 
 /// The `history.edn` of a run. `error` tells why an operation did not succeed.
@@ -128,7 +122,15 @@ pub fn history_text<P: Protocol>(
     view: View<P>,
     error: &dyn Fn(OpId) -> Option<Datum>,
 ) -> String {
-    text_of(viewed(workload, history, view, false), error)
+    let mut operations = viewed(workload, history, view, false);
+    for operation in &mut operations {
+        if let Some(error) = error(operation.id) {
+            let [_, completion] = &mut operation.parts;
+            completion.retain(|(name, _)| *name != "error");
+            completion.push(("error", error));
+        }
+    }
+    edn_lines(&operations)
 }
 
 impl Workload {
@@ -137,7 +139,7 @@ impl Workload {
     /// # Errors
     /// If the checker refuses one, such as an unknown consistency model.
     pub fn validate(&'static self, options: &CheckOptions) -> Result<(), String> {
-        let findings = self.check_text(String::new(), &[], false, options);
+        let findings = self.check_run(&[], true, options);
         findings.map(drop).map_err(|it| it.without_place())
     }
 
@@ -167,7 +169,7 @@ impl Workload {
     ) -> Findings {
         let is_closed = options.has_closing_reads && self.closing_reads.is_some();
         let operations = viewed(self, history, view, is_closed);
-        self.judge_viewed(operations, history.is_complete, options)
+        self.judge_viewed(&operations, history.is_complete, options)
     }
 
     /// The next round of its closing reads, each with its client.
@@ -195,39 +197,31 @@ impl Workload {
 
     fn judge_viewed(
         &'static self,
-        operations: Vec<Viewed<'_>>,
+        run: &[RunOperation<'_>],
         is_complete: bool,
         options: &CheckOptions,
     ) -> Findings {
-        let ids = Vec::from_iter(operations.iter().map(|it| it.id));
-        let has_keys = operations.iter().any(|it| it.invocation.op.key.is_some());
-        let (text, mut options) = (text_of(operations, &|_| None), options.clone());
-        options.is_prefix = !is_complete;
-        let mut findings = self
-            .check_text(text, &ids, has_keys, &options)
-            .unwrap_or_else(|misfit| {
-                let mut findings = Findings::default();
-                let anomaly = Anomaly::new("malformed-response", misfit.without_place(), vec![]);
-                findings.anomalies.push(anomaly);
-                findings
-            });
-        crate::check::renumber(&mut findings, |index| ids[index].0 as usize);
+        let checked = self.check_run(run, is_complete, options);
+        let mut findings = checked.unwrap_or_else(|misfit| {
+            let mut findings = Findings::default();
+            findings.report(MALFORMED, || (misfit.without_place(), Vec::new()));
+            findings
+        });
+        renumber(&mut findings, |index| run[index].id.0 as usize);
         findings
     }
 
-    fn check_text(
+    fn check_run(
         &'static self,
-        text: String,
-        ids: &[OpId],
-        has_keys: bool,
+        run: &[RunOperation<'_>],
+        is_complete: bool,
         options: &CheckOptions,
     ) -> Result<Findings, ScenarioError> {
-        let (source, mut options) = (Source::new("history.edn", text), options.clone());
-        options.settings.is_of_netsplit = true;
+        let (source, mut options) = (Source::new("history.edn", ""), options.clone());
+        (options.settings.is_of_netsplit, options.is_prefix) = (true, !is_complete);
         let (options, _) = options.for_model(self);
-        let mut history = history_of(&source);
-        let mut check = Check::new(&mut history, self, &options, Some(has_keys));
-        check.run = Some(ids);
+        let mut history = History::of_run(&source, run);
+        let mut check = Check::new(&mut history, self, &options, Some(false));
         Ok((self.check)(&mut check)?.findings)
     }
 }
@@ -240,7 +234,7 @@ pub(crate) fn may_only_lag(findings: &Findings) -> bool {
 
 /// The verdict on a run with the findings of [`Workload::judge`].
 pub fn judgement(findings: &Findings, is_complete: bool) -> Judgement {
-    let violation = findings.violation(|number| Some(OpId(number as u32)));
+    let violation = findings.violation(|number| number.try_into().ok().map(OpId));
     let mut judgement = violation.unwrap_or_else(|| match &findings.unknown {
         // Other seeds may have the evidence that this one lacks, and a run that ends early has a reason of its own.
         Some(why) if is_complete && !findings.lacks_evidence => {

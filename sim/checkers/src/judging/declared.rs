@@ -3,7 +3,7 @@
 use std::ops::Deref;
 
 use netsplit::kv::KvCall;
-use netsplit::{Config, Mode, NegativeControl, OpId, Span, Time, Violation};
+use netsplit::{Allowed, Config, Mode, NegativeControl, OpId, Span, Time, Violation};
 
 use super::judged::{FinishedRun, Judged, selected};
 use super::{assumptions, value_sizes, violation_time};
@@ -51,7 +51,7 @@ pub struct Ruling {
     /// Why the checker cannot tell.
     pub unknown: Option<String>,
     /// What it has found, and its rule allows.
-    pub allowed: Vec<String>,
+    pub allowed: Vec<Allowed>,
     /// What it has tested.
     pub judged: Judged,
     /// Whether the history has a completed operation that the guarantee is about.

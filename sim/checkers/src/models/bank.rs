@@ -113,7 +113,8 @@ pub fn check(
         && ledger.is_wrong(last)
     {
         let note = "the last read does not show each acknowledged transfer once, which only a read with `:final? true` must";
-        findings.allowed.push(note.to_owned());
+        let (what, count) = (note.to_owned(), None);
+        findings.allowed.push(netsplit::Allowed { what, count });
     }
     findings.count("read-count", reads().count());
     if let Some(Ok(total)) = total.map(|it| i64::try_from(it.0)) {

@@ -1,7 +1,7 @@
 //! From the result of a world to a [`Run`]: the checks of its guarantees and of what its scenario expects, and its figures.
 
 use netsplit::plural::counted;
-use netsplit::{Mode, NodeId, Span, Time, Violation, counterexample};
+use netsplit::{Allowed, Mode, NodeId, Span, Time, Violation, counterexample};
 
 use super::tested::{self, GuaranteeCount, OperationCount, Tested};
 use super::waits::{Requests, fault_times};
@@ -15,7 +15,7 @@ use netsplit_checkers::history::{AnyHistory, Headers, outcomes_of};
 use netsplit_checkers::profile::CheckedOperations;
 use netsplit_checkers::unchecked::Requirement;
 use netsplit_checkers::usage::GuaranteeUsage;
-use netsplit_checkers::{CheckerHistories, Circumstances, Declared, Findings, Ruling};
+use netsplit_checkers::{CheckerHistories, Circumstances, Declared, Ruling};
 
 const NO_OPERATION: &str = "no operation completed, so nothing was checked";
 const NO_GUARANTEE: &str =
@@ -88,7 +88,7 @@ fn count(rulings: &[(&Declared, Ruling)]) -> (GuaranteeUsage, Tested) {
             is_about_times: matches!(operations, CheckedOperations::ResponseTimes(_)),
             ..GuaranteeCount::new(declared.name, counts.concerned, counts.judged)
         });
-        Findings::add_allowed(&mut tested.allowed, &ruling.allowed);
+        Allowed::add_all(&mut tested.allowed, &ruling.allowed);
         let is_about_answers = matches!(
             operations,
             CheckedOperations::Admissions(_) | CheckedOperations::Answers(_)

@@ -6,7 +6,7 @@ mod evidence;
 mod lacks;
 mod properties;
 
-use netsplit::{Membership, OpKind, Violation};
+use netsplit::{Allowed, Membership, OpKind, Violation};
 
 pub(super) use self::count::{operations, steps};
 pub use self::evidence::Scope;
@@ -16,7 +16,6 @@ use crate::name::Name;
 use crate::setup::DisabledGuarantee;
 use crate::world::StoppedProcess;
 pub use crate::world::{FaultCount, StruckRepetition};
-use netsplit_checkers::Findings;
 use netsplit_checkers::unchecked::Requirement;
 
 /// What one run, or all runs of a scenario, have tested.
@@ -46,7 +45,7 @@ pub struct Tested {
     /// Whether some run has had a fault.
     pub has_faults: bool,
     /// What checkers have found and their rules allow, such as elements of a queue that came twice.
-    pub allowed: Vec<String>,
+    pub allowed: Vec<Allowed>,
     /// The claims that only the mode knows of, such as its test commands.
     pub of_mode: Claims,
     /// First violation of each invariant that ended no run, since the scenario expects another violation.
@@ -174,7 +173,7 @@ impl Tested {
             sum.left_out = sum.left_out.or_else(|| run.left_out.clone());
             sum.has_complete_cluster |= run.has_complete_cluster;
             sum.properties.add(&run.properties);
-            Findings::add_allowed(&mut sum.allowed, &run.allowed);
+            Allowed::add_all(&mut sum.allowed, &run.allowed);
             sum.is_starved &= run.is_starved;
             sum.has_faults |= run.has_faults;
             let events = sum.events.iter_mut().zip(&run.events);

@@ -106,11 +106,10 @@ impl<'c, 'a> Call<'c, 'a> {
 
     /// A part of the invocation or of the completion that only few events have.
     pub(crate) fn part(&self, name: &str) -> Option<Form<'a>> {
-        let mut stamps = self.operation.stamps.iter();
-        stamps.find_map(|stamp| histories::part(self.source, stamp.bytes(), name))
+        self.operation.part(self.source, name)
     }
 
-    /// The value of the event that ends the operation, whatever its outcome.
+    /// The value of the event that ends the operation in a file, whatever its outcome.
     pub(crate) fn last_value(&self) -> Option<Form<'a>> {
         histories::key_and_value(self.source, self.operation.stamps[1].bytes()).1
     }
@@ -131,6 +130,7 @@ impl<'c, 'a> Call<'c, 'a> {
     /// A whole number, which may be written as `3.0` or `3M`.
     pub(crate) fn integer(&self, form: &Form<'_>) -> Result<i64, ScenarioError> {
         let number = match form.kind {
+            FormKind::Int(number) => Some(number),
             FormKind::Plain(text) => {
                 let text = text.strip_suffix('M').unwrap_or(text);
                 let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));

@@ -1,4 +1,4 @@
-//! Checks of histories that other systems recorded, such as those of Jepsen. `netsplit_histories` has the formats.
+//! Checks of histories: of runs, and of files that other systems such as Jepsen have recorded. `netsplit_histories` has the formats.
 //!
 //! `infer` finds the workload that the operations fit. That gets a [`Check`], and has it convert the operations: `stream` hands over each
 //! as a `call` when it ends, numbers its `words`, and keeps it `converted`; `whole` is for the checks that need the file's values to the end.
@@ -18,9 +18,8 @@ mod words;
 
 use std::sync::LazyLock;
 
-use netsplit::OpId;
 use netsplit_format::source::{ScenarioError, Source};
-use netsplit_histories::{History, Vocabulary, number_of_event};
+use netsplit_histories::{History, RunOperation, Vocabulary, number_of_event};
 
 pub(crate) use self::call::{Call, unknown_operation};
 pub(crate) use self::converted::{Converted, renumber};
@@ -28,6 +27,7 @@ use self::infer::Profile;
 pub use self::initial::InitialValue;
 pub use self::options::{CheckOptions, TestSettings};
 pub use self::report::CheckReport;
+pub(crate) use self::stream::sum;
 pub use self::table::RecordedOperation;
 pub(crate) use self::whole::Whole;
 pub(crate) use self::words::Words;
@@ -49,8 +49,8 @@ pub(crate) struct Check<'c, 'a> {
     pub(crate) has_pairs: Option<bool>,
     /// Whether the checker itself knows what a history of only completions lacks.
     pub(crate) needs_no_invocations: bool,
-    /// The id of each operation, if the history is that of a simulated run.
-    pub(crate) run: Option<&'c [OpId]>,
+    /// The operations, if the history is that of a simulated run.
+    pub(crate) run: Option<&'a [RunOperation<'a>]>,
 }
 
 impl<'c, 'a> Check<'c, 'a> {
@@ -62,12 +62,12 @@ impl<'c, 'a> Check<'c, 'a> {
     ) -> Check<'c, 'a> {
         Check {
             source: history.source,
+            run: history.run,
             history,
             workload,
             options,
             has_pairs,
             needs_no_invocations: false,
-            run: None,
         }
     }
 }

@@ -2,6 +2,7 @@
 //!
 //! Independent keys are checked one by one, and their findings are added up.
 
+use netsplit::Allowed;
 use netsplit_checkers::text_register::Values;
 use netsplit_checkers::{self as checkers, Figure, Findings, Names, Outcome};
 use netsplit_format::source::{ScenarioError, Source};
@@ -102,8 +103,13 @@ fn conclude(
     let remark = |(index, text)| format!("{text}, first in {}", names.operation(index));
     let unchecked = recorded.unchecked.iter().cloned();
     (findings.unchecked).extend(unchecked.chain(names.words.remark().map(remark)));
-    let evidence = render::evidence(recorded, source, table, &findings);
-    let notes = [&recorded.notes[..], &findings.notes, &findings.allowed].concat();
+    // The report of a run draws the operations itself.
+    let evidence = match names.run {
+        Some(_) => String::new(),
+        None => render::evidence(recorded, source, table, &findings),
+    };
+    let mut notes = [&recorded.notes[..], &findings.notes].concat();
+    notes.extend(findings.allowed.iter().map(Allowed::to_string));
     (findings, evidence, notes)
 }
 
@@ -155,7 +161,7 @@ where
 }
 
 /// The findings of all independent keys together. A key about which nothing could be judged leaves the verdict to the others.
-fn sum(mut of_keys: Vec<(&str, Findings)>, is_run: bool) -> Findings {
+pub(crate) fn sum(mut of_keys: Vec<(&str, Findings)>, is_run: bool) -> Findings {
     if let [("", only)] = &mut of_keys[..] {
         return std::mem::take(only);
     }
@@ -185,7 +191,7 @@ fn sum(mut of_keys: Vec<(&str, Findings)>, is_run: bool) -> Findings {
             None => {}
         }
         all.judged += findings.judged;
-        Findings::add_allowed(&mut all.allowed, &findings.allowed);
+        Allowed::add_all(&mut all.allowed, &findings.allowed);
         add_new(&mut all.unchecked, findings.unchecked);
         add_new(&mut all.ruled_out, findings.ruled_out);
         add_new(&mut all.also_ruled_out, findings.also_ruled_out);

@@ -42,7 +42,9 @@ impl Check<'_, '_> {
         let recorded = self.history.in_memory()?;
         let processes = recorded.operations.iter().map(|it| it.process);
         refuse_skipped_clients(source, model, recorded, processes)?;
-        find_keys(source, recorded)?;
+        if self.run.is_none() {
+            find_keys(source, recorded)?;
+        }
         let mut whole = Whole {
             source,
             model,

@@ -1,15 +1,17 @@
 //! Numbers for the keys and values of a file, and the way back.
 
-use netsplit::OpId;
 use netsplit_checkers::Names;
 use netsplit_checkers::text_register::Values;
-use netsplit_histories::{Form, FormKind, RecordedHistory, short};
+use netsplit_histories::{Form, FormKind, RecordedHistory, RunOperation, short};
 
 use super::render;
 use super::table::Table;
 
 /// The first number of the values that are no small natural numbers.
 const INTERNED: u64 = 1 << 63;
+
+/// The first number with more digits than a [`natural`] one.
+const NATURALS: i64 = 10_i64.pow(18);
 
 /// Numbers of values. A natural number, as nearly every value is, stands for itself.
 #[derive(Default)]
@@ -24,6 +26,7 @@ impl Words {
     #[inline]
     pub(crate) fn number(&mut self, form: &Form<'_>) -> u64 {
         match form.kind {
+            FormKind::Int(number @ 0..NATURALS) => number.cast_unsigned(),
             FormKind::Plain(text) => self.of_text(text),
             _ => self.of_text(&form.to_string()),
         }
@@ -86,8 +89,8 @@ pub(crate) struct FileNames<'n> {
     pub(crate) words: &'n Words,
     pub(crate) table: &'n Table,
     pub(crate) recorded: &'n RecordedHistory<'n>,
-    /// The id of each operation, if they are those of a run.
-    pub(crate) run: Option<&'n [OpId]>,
+    /// The operations, if they are those of a run.
+    pub(crate) run: Option<&'n [RunOperation<'n>]>,
 }
 
 impl Names for FileNames<'_> {
@@ -103,8 +106,8 @@ impl Names for FileNames<'_> {
     }
 
     fn operation(&self, index: usize) -> String {
-        if let Some(id) = self.run.and_then(|ids| ids.get(index)) {
-            return id.to_string();
+        if let Some(operation) = self.run.and_then(|run| run.get(index)) {
+            return operation.id.to_string();
         }
         let row = self.table.rows.get(index);
         row.map_or_else(String::new, |row| render::place(self.recorded, row.invoked))

@@ -248,7 +248,7 @@ fn reads_from_another(steps: &Form<'_>) -> bool {
     let mut written = Vec::new();
     steps.elements().iter().any(|step| match step.elements() {
         [name, key, value] if name.name() == Some("r") => {
-            let is_found = matches!(value.kind, FormKind::Plain(_)) || !value.elements().is_empty();
+            let is_found = matches!(value.kind, FormKind::Int(_)) || !value.elements().is_empty();
             is_found && !written.contains(&&key.kind)
         }
         parts => {

@@ -183,6 +183,6 @@ fn lock_is_told_from_a_mutex_by_any_form_of_token() {
 fn repeated_deliveries_are_a_note() {
     let lines = "0 enqueue 1; 0 dequeue nil => 1; 0 dequeue nil => 1; 0 dequeue nil => 1";
     let report = checked(None, &calls(lines)).unwrap();
-    assert!(report.findings().holds() && report.findings().allowed[0].ends_with(": 2"));
-    assert_eq!(report.notes(), report.findings().allowed);
+    assert!(report.findings().holds() && report.findings().allowed[0].count == Some(2));
+    assert_eq!(report.notes(), [report.findings().allowed[0].to_string()]);
 }

@@ -94,6 +94,54 @@ fn every_workload_reads_what_it_generates_and_needs_a_response_to_judge() {
 }
 
 #[test]
+fn run_has_the_findings_of_its_history_file() {
+    let mut options = CheckOptions::default();
+    options.settings.is_of_netsplit = true;
+    let results = [Datum::Int(3), [1_u64, 2].into(), Datum::Nil];
+    let mut violated = 0;
+    // These two have rules of their own for a run.
+    for workload in generated().filter(|it| !["ids", "kafka"].contains(&it.name)) {
+        let call = |(place, op): (usize, Op)| {
+            let reply = workload.operation(op.f).unwrap().reply;
+            let candidates = results
+                .iter()
+                .cycle()
+                .skip(place)
+                .take(3)
+                .chain([&op.value]);
+            let mut done = candidates.filter_map(|result| match reply {
+                Some(reply) => (reply.read)(&op, result.clone()),
+                None => Some(Datum::Nil),
+            });
+            (op.clone(), done.next().filter(|_| place % 7 != 0))
+        };
+        let calls = Vec::from_iter(
+            ops(workload, 1, 0)
+                .into_iter()
+                .take(60)
+                .enumerate()
+                .map(call),
+        );
+        let history = history(&calls);
+        options.model = Some(workload);
+        let of_run = workload.judge(&history, view, &options);
+        let source = Source::new(
+            "history.edn",
+            history_text(workload, &history, view, &|_| None),
+        );
+        let of_file = crate::check(&source, &options).unwrap().findings;
+        let anomalies = |findings: &Findings| {
+            let all = findings.anomalies.iter();
+            Vec::from_iter(all.map(|anomaly| (anomaly.name, anomaly.count)))
+        };
+        assert_eq!(anomalies(&of_run), anomalies(&of_file), "{workload}");
+        assert_eq!(of_run.figures, of_file.figures, "{workload}");
+        violated += usize::from(of_run.is_violated());
+    }
+    assert!(violated > 10, "{violated}");
+}
+
+#[test]
 fn groups_of_a_register_have_readers_and_writers() {
     let names = |clients, client| {
         let all = ops(&CAS_REGISTER, clients, client);

@@ -1,9 +1,10 @@
 //! A checker of [`netsplit_checkers`] as the guarantee of a mode.
 
-use netsplit::{
-    ClientHistory, ClientOperation, CustomGuarantee, Judgement, NodeId, OpId, Protocol, SortedMap,
-};
+use netsplit::{ClientHistory, ClientOperation, CustomGuarantee, OpId, Protocol, SortedMap};
 use netsplit_checkers::{Findings, Names, Operation, Outcome};
+
+use crate::check::{renumber, sum};
+use crate::run::{MALFORMED, Processes, judgement};
 
 /// An operation of a mode in the terms of a checker.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -11,7 +12,7 @@ pub struct Translation<I, O> {
     input: I,
     /// The error says why the response is no answer to the request.
     outcome: Result<Outcome<O>, String>,
-    object: u64,
+    object: Option<u64>,
 }
 
 impl<I, O> Translation<I, O> {
@@ -30,17 +31,21 @@ impl<I, O> Translation<I, O> {
         Self::with(input, Err(expected.into()))
     }
 
-    /// Assigns it to one of several independent objects, such as the set at a key. The checker gets the history of each separately.
+    /// Assigns it to one of several independent objects, such as the set at a key. The checker gets the history of each separately,
+    /// and a violation names the object as its key.
     #[must_use]
     pub fn of_object(self, object: u64) -> Self {
-        Translation { object, ..self }
+        Translation {
+            object: Some(object),
+            ..self
+        }
     }
 
     fn with(input: I, outcome: Result<Outcome<O>, String>) -> Self {
         Translation {
             input,
             outcome,
-            object: 0,
+            object: None,
         }
     }
 }
@@ -119,28 +124,7 @@ pub fn from_checker<P: Protocol, I, O>(
     check: impl Fn(Vec<Operation<I, O>>, &RunNames) -> Findings + Send + Sync + 'static,
 ) -> CustomGuarantee<P> {
     CustomGuarantee::new(name, about, move |history: &ClientHistory<'_, P>| {
-        let mut sum = Sum::default();
-        let mut objects = SortedMap::new();
-        let mut sessions = Sessions::default();
-        for operation in &history.operations {
-            let Some(translation) = view(operation.request, operation.response()) else {
-                continue;
-            };
-            let (operations, ids) =
-                (objects.entry(translation.object)).or_insert_with(|| (Vec::new(), Vec::new()));
-            operations.push(convert(operation, translation, &mut sessions, &mut sum));
-            ids.push((operation.id, operation.is_final_read));
-        }
-        let closing = history.operations.iter().find(|it| it.is_closing_read);
-        for (_, (operations, ids)) in objects {
-            let names = RunNames {
-                operations: ids,
-                closed_from: closing.map(|it| it.id),
-                is_complete: history.is_complete,
-            };
-            sum.add(&check(operations, &names), &names);
-        }
-        sum.judgement(history.is_complete)
+        judgement(&findings(history, &view, &check), history.is_complete)
     })
 }
 
@@ -162,109 +146,88 @@ pub fn from_final_checker<P: Protocol, I, O>(
     from_checker(name, about, view, check).eventual()
 }
 
+/// What a checker finds in all objects of a history. The findings name operations by the numbers of their ids.
+pub(super) fn findings<P: Protocol, I, O>(
+    history: &ClientHistory<'_, P>,
+    view: impl Fn(&P::Request, Option<&P::Response>) -> Option<Translation<I, O>>,
+    check: impl Fn(Vec<Operation<I, O>>, &RunNames) -> Findings,
+) -> Findings {
+    let (mut objects, mut has_keys) = (SortedMap::new(), false);
+    let (mut processes, mut malformed) = (Processes::of(history), Findings::default());
+    for operation in &history.operations {
+        let Some(translation) = view(operation.request, operation.response()) else {
+            continue;
+        };
+        has_keys |= translation.object.is_some();
+        let object = objects.entry(translation.object.unwrap_or(0));
+        let (operations, ids) = object.or_insert_with(|| (Vec::new(), Vec::new()));
+        operations.push(convert(
+            operation,
+            translation,
+            &mut processes,
+            &mut malformed,
+        ));
+        ids.push((operation.id, operation.is_final_read));
+    }
+    let closing = history.operations.iter().find(|it| it.is_closing_read);
+    let mut of_objects = Vec::new();
+    for (object, (operations, ids)) in objects {
+        let names = RunNames {
+            operations: ids,
+            closed_from: closing.map(|it| it.id),
+            is_complete: history.is_complete,
+        };
+        let mut findings = check(operations, &names);
+        // The checker of a user can name an operation that it did not get.
+        renumber(&mut findings, |index| {
+            names.id(index).map_or(usize::MAX, |id| id.0 as usize)
+        });
+        let key = has_keys.then(|| object.to_string());
+        of_objects.push((key.unwrap_or_default(), findings));
+    }
+    let mut all = sum_of_objects(of_objects);
+    all.anomalies.splice(..0, malformed.anomalies);
+    all
+}
+
+/// The findings of all objects together. One that has judged nothing, for whatever reason, leaves the verdict to those that are decided.
+fn sum_of_objects(mut of_objects: Vec<(String, Findings)>) -> Findings {
+    let has_decided = of_objects.iter().any(|(_, it)| it.unknown.is_none());
+    let of_keys = of_objects.iter_mut().map(|(key, findings)| {
+        findings.lacks_evidence |= has_decided && findings.judged == 0;
+        (key.as_str(), std::mem::take(findings))
+    });
+    sum(of_keys.collect(), true)
+}
+
 fn convert<P: Protocol, I, O>(
     operation: &ClientOperation<'_, P>,
     translation: Translation<I, O>,
-    sessions: &mut Sessions,
-    sum: &mut Sum,
+    processes: &mut Processes,
+    malformed: &mut Findings,
 ) -> Operation<I, O> {
     let outcome = match (&operation.outcome, translation.outcome) {
         (netsplit::Outcome::Ok(_), Ok(outcome)) => outcome,
         (netsplit::Outcome::Ok(_), Err(expected)) => {
-            sum.malformed(operation.id, &expected);
+            malformed.report(MALFORMED, || {
+                let id = operation.id;
+                let text =
+                    format!("the response to {id} does not fit its request (expected: {expected})");
+                (text, vec![id.0 as usize])
+            });
             Outcome::Unknown
         }
         (netsplit::Outcome::Failed, _) => Outcome::Failed,
         (netsplit::Outcome::Unknown, _) => Outcome::Unknown,
     };
-    let session = sessions.of(operation.client, matches!(outcome, Outcome::Unknown));
+    let process = processes.next(operation.client, matches!(outcome, Outcome::Unknown));
     let (invoked, ended) = (operation.invoked, operation.ended);
     let returned = ended.map_or(u64::MAX, |it| it.order);
     let mut converted =
-        Operation::new(session, translation.input, outcome, invoked.order, returned);
+        Operation::new(process, translation.input, outcome, invoked.order, returned);
     converted.times = Some((
         invoked.at.as_nanos(),
         ended.unwrap_or(invoked).at.as_nanos(),
     ));
     converted
-}
-
-/// Numbers of the clients. As in Jepsen, a client gets a new one after an operation of unknown outcome, which may take effect after
-/// its later ones.
-#[derive(Default)]
-struct Sessions {
-    current: SortedMap<NodeId, u32>,
-    count: u32,
-}
-
-impl Sessions {
-    fn of(&mut self, client: NodeId, is_last: bool) -> u32 {
-        let session = *self.current.entry(client).or_insert_with(|| {
-            self.count += 1;
-            self.count - 1
-        });
-        if is_last {
-            self.current.remove(&client);
-        }
-        session
-    }
-}
-
-/// Findings of all objects.
-#[derive(Default)]
-struct Sum {
-    judged: u64,
-    /// Evidence against the first object that has anomalies.
-    violation: Option<Judgement>,
-    lost: Vec<OpId>,
-    /// Why the operations that were judged prove nothing.
-    unknown: Option<String>,
-    /// Why an object had none to judge.
-    empty: Option<String>,
-    has_decided_object: bool,
-    allowed: Vec<String>,
-}
-
-impl Sum {
-    fn malformed(&mut self, op: OpId, expected: &str) {
-        self.violation.get_or_insert_with(|| {
-            let text =
-                format!("the response to {op} does not fit its request (expected: {expected})");
-            Judgement::violated(0, text, [op])
-        });
-    }
-
-    fn add(&mut self, findings: &Findings, names: &RunNames) {
-        self.judged += findings.judged;
-        Findings::add_allowed(&mut self.allowed, &findings.allowed);
-        self.lost
-            .extend(findings.lost().filter_map(|it| names.id(it)));
-        if self.violation.is_none() {
-            self.violation = findings.violation(|index| names.id(index));
-        }
-        match &findings.unknown {
-            // Other objects or other seeds may have the evidence. If none has, the count of judged operations shows it.
-            Some(_) if findings.lacks_evidence => {}
-            Some(why) if findings.judged > 0 => self.unknown = Some(why.clone()),
-            Some(why) => self.empty = Some(why.clone()),
-            None => self.has_decided_object = true,
-        }
-    }
-
-    fn judgement(self, is_complete: bool) -> Judgement {
-        let unknown = self
-            .unknown
-            .or(self.empty.filter(|_| !self.has_decided_object));
-        let mut judgement = match (self.violation, unknown) {
-            (Some(mut judgement), _) => {
-                (judgement.judged, judgement.lost) = (self.judged, self.lost);
-                judgement
-            }
-            // A run that ends early has a reason of its own.
-            (None, Some(why)) if is_complete => Judgement::unknown(self.judged, why),
-            (None, _) => Judgement::holds(self.judged),
-        };
-        judgement.allowed = self.allowed;
-        judgement
-    }
 }

@@ -9,7 +9,7 @@
 use std::fmt;
 use std::sync::Arc;
 
-use netsplit::custom_guarantee::{Closing, Verdict};
+use netsplit::custom_guarantee::Closing;
 use netsplit::hash::mix;
 use netsplit::kv::{Key, Value};
 use netsplit::plural::counted;
@@ -17,8 +17,10 @@ use netsplit::{CustomGuarantee, Mode, NodeId, OpArgs, OpKind, Operation, Protoco
 use netsplit_checkers::{self as checkers, Findings, Outcome, transactions as elle};
 use serde::{Deserialize, Serialize};
 
+use super::adapter::findings;
 pub use super::isolation::Isolation;
 use super::{RunNames, Translation, from_checker, joined};
+use crate::run::may_only_lag;
 
 const MAX_STEPS: u64 = 4;
 const ACTIVE_KEYS: u64 = 10;
@@ -182,17 +184,10 @@ fn guarantee<P: Protocol>(
         Some(translate(data, request, response))
     };
     let about = "transactions show no anomaly that their isolation level forbids";
-    let guarantee = from_checker("isolation", about, translation, move |history, names| {
-        check(data, level, &history, names)
-    });
-    let checker = guarantee.clone();
+    let check = move |history: Vec<_>, names: &RunNames| check(data, level, &history, names);
+    let guarantee = from_checker("isolation", about, translation.clone(), check);
     guarantee.with_closing_reads(move |closing| {
-        // The anomalies of cycles come first, and no later read takes those back.
-        let may_only_lag = || match checker.check(closing.history).verdict {
-            Verdict::Violated { evidence, .. } => evidence.starts_with("incomplete-final-read"),
-            _ => false,
-        };
-        match closing.is_first() || may_only_lag() {
+        match closing.is_first() || may_only_lag(&findings(closing.history, &translation, check)) {
             true => reads_of_all_keys(closing, &|request| Some(view(request, None)?.0)),
             false => Vec::new(),
         }
