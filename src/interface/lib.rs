@@ -36,7 +36,7 @@ pub mod time;
 pub mod violation;
 
 pub use bench_profile::BenchProfile;
-pub use custom_guarantee::{ClientHistory, ClientOperation, CustomGuarantee, Judgement};
+pub use custom_guarantee::{Allowed, ClientHistory, ClientOperation, CustomGuarantee, Judgement};
 pub use extras::{Cloning, Extras};
 pub use failure_detector::Membership;
 pub use generator::GeneratorConfig;
@@ -66,4 +66,4 @@ pub use site::Site;
 pub use small_world::SmallWorld;
 pub use sorted::{SortedMap, SortedSet};
 pub use time::{Now, Span, SpanRange, Time};
-pub use violation::{Counterexample, Subject, Violation, ViolationKind};
+pub use violation::{Counterexample, Divergence, Subject, Violation, ViolationKind};

@@ -3,9 +3,9 @@
 use std::fmt::Write as _;
 use std::sync::Mutex;
 
-use netsplit::SortedMap;
 use netsplit::sorted::SharedSort;
 use netsplit::violation::{Cited, Mention};
+use netsplit::{SortedMap, Time};
 use netsplit_testbed::run::{Run, Runnable};
 use netsplit_testbed::world::runtime::Backend;
 
@@ -31,6 +31,8 @@ static KEPT: Mutex<SortedMap<(String, u64), Brief>> = Mutex::new(SortedMap::new(
 pub struct Brief {
     /// Its text as the run has it.
     told: String,
+    /// Its time.
+    pub at: Time,
     /// Its first case, in which the drawn operations are only named by their numbers.
     evidence: String,
     /// The lines below that.
@@ -104,6 +106,7 @@ impl Brief {
         }
         Some(Brief {
             told: violation.text(),
+            at: violation.at,
             evidence: sentence,
             details,
             notes: violation.notes.clone(),
