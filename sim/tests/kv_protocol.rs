@@ -1,6 +1,7 @@
 //! A `KvProtocol` is a mode: sweeps pass the tutorial's protocol and an eventually consistent one, and find their mistakes.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Mutex, PoisonError, RwLock};
 
 use netsplit::kv::{self, Key, Request, Response, Revision, Value};
 use netsplit::kv_protocol::{Caller, Context, Event, KvClient, KvMessage, KvServer};
@@ -13,18 +14,30 @@ use netsplit_testbed::world::runtime::Backend;
 #[path = "../examples/abd/src/main.rs"]
 mod abd;
 
-const CORRECT: u8 = 0;
-const SKIPS_FLUSH: u8 = 1;
-const NEVER_GOSSIPS: u8 = 2;
-const BREAKS_INVARIANT: u8 = 3;
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Mistake {
+    SkipsFlush,
+    NeverGossips,
+    BreaksInvariant,
+}
+
+/// The mistake of the present sweep. A `KvProtocol` has no options, and a type for each mistake would compile the world anew.
+static MISTAKE: RwLock<Option<Mistake>> = RwLock::new(None);
+
+/// Held for a whole sweep, since tests run side by side.
+static SWEEP: Mutex<()> = Mutex::new(());
+
+fn makes(mistake: Mistake) -> bool {
+    *MISTAKE.read().expect("no writer panics") == Some(mistake)
+}
 
 type Entry = (Key, OpId, Value);
 
 /// A store that responds at once and gossips at each tick. The latest operation wins.
 #[derive(Default, Hash, Debug)]
-struct Gossip<const MISTAKE: u8>(BTreeMap<Key, (OpId, Value)>);
+struct Gossip(BTreeMap<Key, (OpId, Value)>);
 
-impl<const MISTAKE: u8> Gossip<MISTAKE> {
+impl Gossip {
     fn merge(&mut self, entries: &[Entry]) -> Vec<Entry> {
         let mut news = entries.to_vec();
         news.retain(|(key, op, value)| {
@@ -38,7 +51,7 @@ impl<const MISTAKE: u8> Gossip<MISTAKE> {
         let news = self.merge(entries);
         if !news.is_empty() {
             node.write(news);
-            if MISTAKE != SKIPS_FLUSH {
+            if !makes(Mistake::SkipsFlush) {
                 node.flush();
             }
         }
@@ -61,7 +74,7 @@ impl<const MISTAKE: u8> Gossip<MISTAKE> {
     }
 }
 
-impl<const MISTAKE: u8> KvProtocol for Gossip<MISTAKE> {
+impl KvProtocol for Gossip {
     const SERVERS: std::ops::RangeInclusive<u32> = 2..=3;
 
     type Message = Vec<Entry>;
@@ -71,7 +84,7 @@ impl<const MISTAKE: u8> KvProtocol for Gossip<MISTAKE> {
             Event::Start(records) => _ = self.merge(&records.concat()),
             Event::Request(caller, request) => self.serve(caller, request, node),
             Event::Message(_, entries) => self.store(&entries, node),
-            Event::Tick if MISTAKE != NEVER_GOSSIPS => {
+            Event::Tick if !makes(Mistake::NeverGossips) => {
                 let entries = self.0.iter().map(|(key, (op, value))| (*key, *op, *value));
                 node.broadcast(entries.collect());
             }
@@ -92,15 +105,17 @@ impl<const MISTAKE: u8> KvProtocol for Gossip<MISTAKE> {
 
     fn invariant(servers: &[(NodeId, &Self)]) -> Result<(), String> {
         match servers.iter().find(|(_, it)| !it.0.is_empty()) {
-            Some((id, _)) if MISTAKE == BREAKS_INVARIANT => Err(format!("{id} has a value")),
+            Some((id, _)) if makes(Mistake::BreaksInvariant) => Err(format!("{id} has a value")),
             _ => Ok(()),
         }
     }
 }
 
 /// What the first generated scenarios violate.
-fn violated_in_sweep<const MISTAKE: u8>(seeds: u64) -> BTreeSet<&'static str> {
-    let mode: &dyn AnyMode = &KvMode::<Gossip<MISTAKE>>::new();
+fn violated_in_sweep(mistake: Option<Mistake>, seeds: u64) -> BTreeSet<&'static str> {
+    let _turn = SWEEP.lock().unwrap_or_else(PoisonError::into_inner);
+    *MISTAKE.write().expect("no writer panics") = mistake;
+    let mode: &dyn AnyMode = &KvMode::<Gossip>::new();
     let violations = |seed| {
         let scenario = mode.read(&mode.draw(seed, None).expect("it is generated"));
         let run = scenario.expect("it is valid").run(seed, Backend::Default);
@@ -113,28 +128,27 @@ fn violated_in_sweep<const MISTAKE: u8>(seeds: u64) -> BTreeSet<&'static str> {
 
 #[test]
 fn eventually_consistent_store_passes_a_sweep() {
-    assert_eq!(violated_in_sweep::<CORRECT>(20), BTreeSet::new());
+    assert_eq!(violated_in_sweep(None, 20), BTreeSet::new());
 }
 
 #[test]
 fn missing_flush_violates_durability() {
-    assert!(violated_in_sweep::<SKIPS_FLUSH>(20).contains("durable"));
+    assert!(violated_in_sweep(Some(Mistake::SkipsFlush), 20).contains("durable"));
 }
 
 #[test]
 fn replicas_that_differ_do_not_recover() {
-    assert!(violated_in_sweep::<NEVER_GOSSIPS>(3).contains("recovers"));
+    assert!(violated_in_sweep(Some(Mistake::NeverGossips), 3).contains("recovers"));
 }
 
 #[test]
 fn invariant_is_checked() {
-    assert!(violated_in_sweep::<BREAKS_INVARIANT>(1).contains("invariant"));
+    assert!(violated_in_sweep(Some(Mistake::BreaksInvariant), 1).contains("invariant"));
 }
 
 #[test]
 fn server_handles_a_request_at_most_once() {
-    let (mut server, _) =
-        TestNode::<KvServer<Gossip<CORRECT>>>::boot(NodeId::server(1), 2, (), &[]);
+    let (mut server, _) = TestNode::<KvServer<Gossip>>::boot(NodeId::server(1), 2, (), &[]);
     let mut get = |op, incarnation| {
         let request = KvMessage::Request(OpId(op), Incarnation(incarnation), Request::Get(Key(1)));
         server.deliver(NodeId::client(1), request)
@@ -147,7 +161,7 @@ fn server_handles_a_request_at_most_once() {
 
 #[test]
 fn client_moves_on_after_a_timeout_or_a_refusal_and_stays_after_a_reset() {
-    type Client = TestNode<KvClient<Gossip<CORRECT>>>;
+    type Client = TestNode<KvClient<Gossip>>;
     let (mut client, _) = Client::boot(NodeId::client(1), 2, (), &[]);
     let ask = |client: &mut Client, op, server: &str| {
         let sent = client.step(Input::Requested(OpId(op), Request::Get(Key(1))));

@@ -49,6 +49,7 @@ mod outputs;
 mod properties;
 mod quorum_accounting;
 mod quorum_register;
+mod registers;
 mod released_names;
 mod replaced_files;
 mod replication;
