@@ -116,7 +116,7 @@ fn every_mode_writes_its_history() {
     }
 }
 
-/// A file below `cases/histories`: the options, the exit code, and what the output contains.
+/// A file below `history_inputs/`: the options, the exit code, and what the output contains.
 type Case = (&'static str, &'static [&'static str], i32, &'static str);
 
 const REGISTER: &[&str] = &["--model", "register"];
@@ -195,7 +195,7 @@ const CASES: &[Case] = &[
 
 #[test]
 fn recorded_files_give_the_right_result() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cases/histories");
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/history_inputs");
     for (file, options, code, says) in CASES {
         let args: Vec<&str> = ["check"]
             .into_iter()

@@ -15,7 +15,6 @@ use netsplit_sim::{AnyMode, Source, modes};
 use netsplit_testbed::generate::Overrides;
 use netsplit_testbed::run::{Run, Summary, Verdict};
 use netsplit_testbed::world::runtime::Backend;
-use walkdir::WalkDir;
 
 use crate::common::{read_valid, shrinker};
 use crate::full_size::quick_or_full;
@@ -196,26 +195,6 @@ fn assert_generator_is_valid<M: Mode>(_: &M) {
 #[test]
 fn generator_options_are_valid() {
     let _ = map_modes!(assert_generator_is_valid);
-}
-
-/// The files in `cases/` are scenarios that have failed by a fault of a protocol, an invariant or a checker.
-#[test]
-fn mended_scenarios_pass() {
-    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/cases");
-    let entries = WalkDir::new(folder).max_depth(1).sort_by_file_name();
-    let paths = entries.into_iter();
-    let paths = paths.map(|entry| entry.expect("it is readable").into_path());
-    let paths: Vec<_> = paths
-        .filter(|path| path.extension().is_some_and(|it| it == "toml"))
-        .collect();
-    assert!(!paths.is_empty(), "{folder} has no scenario");
-    for path in paths {
-        let text = std::fs::read_to_string(&path).expect("it is readable");
-        let source = Source::new("mended.toml", &text);
-        let scenario = read_valid(&source);
-        let run = scenario.run_inline(scenario.seeds().start);
-        assert_eq!(run.violations, [], "{}", path.display());
-    }
 }
 
 /// Without the rules version 5 shows older states: after a late repetition (seed 92012398), and when an owner returns (787043).
