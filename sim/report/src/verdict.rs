@@ -2,13 +2,13 @@
 
 use std::fmt::Write as _;
 use std::hash::Hasher;
-use std::io::Read as _;
-use std::sync::LazyLock;
 
 use comfy_table::{CellAlignment, Table, presets};
 use netsplit::Span;
 use netsplit_format::source::shell_word;
-use netsplit_testbed::run::{Run, Runnable, Summary, Verdict, percentile, served_per_second};
+use netsplit_testbed::run::{
+    BUILD, Run, Runnable, Summary, Verdict, percentile, served_per_second,
+};
 use netsplit_testbed::scenario::Source;
 use netsplit_testbed::world::runtime::Backend;
 
@@ -296,21 +296,6 @@ pub fn identity(source: &Source) -> String {
         hasher.finish() >> 32
     )
 }
-
-/// Fingerprint of this program, protocols included.
-pub static BUILD: LazyLock<u64> = LazyLock::new(|| {
-    /// Bytes that are read at a time. To hold a debug build in memory takes longer than most runs.
-    const PART: u64 = 1 << 16;
-    let mut hasher = rustc_hash::FxHasher::default();
-    if let Ok(program) = std::env::current_exe().and_then(std::fs::File::open) {
-        let mut part = Vec::new();
-        while let Ok(1..) = (&program).take(PART).read_to_end(&mut part) {
-            hasher.write(&part);
-            part.clear();
-        }
-    }
-    hasher.finish() >> 32
-});
 
 /// Service that clients had, in lines: operations, outages, losses and stale answers.
 pub fn service(scenario: &dyn Runnable, run: &Run) -> Vec<String> {

@@ -2,6 +2,7 @@
 //!
 //! A [`Runnable`] starts a [`Simulation`], which can be stopped, forked and continued, and finishes as a [`Run`].
 
+mod build;
 mod cause;
 pub mod claims;
 mod confirm;
@@ -32,6 +33,7 @@ use netsplit_checkers::unchecked::Requirement;
 use netsplit_checkers::usage::GuaranteeUsage;
 use serde::{Deserialize, Serialize};
 
+pub use self::build::BUILD;
 pub use self::judge::IDLE_CLIENTS;
 pub use self::majority::MajorityOutage;
 pub use self::measure::Measured;

@@ -17,11 +17,11 @@ use super::sweep::{BlackBoxArgs, check_bug};
 use super::{Testbed, print, threads, write};
 use netsplit_report::counted;
 use netsplit_report::output::lock;
-use netsplit_report::verdict::BUILD;
 use netsplit_search::bug_detection::{self, Detection};
 use netsplit_search::convictions::Trial;
 use netsplit_search::generator::{Generator, flags};
 use netsplit_search::shrink::Shrinker;
+use netsplit_testbed::run::BUILD;
 
 #[derive(Args)]
 pub(super) struct DetectBugsArgs {

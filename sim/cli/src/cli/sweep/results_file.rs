@@ -15,10 +15,10 @@ use rustc_hash::FxBuildHasher;
 use super::SweepArgs;
 use crate::cli::summary::SweepSummary;
 use crate::cli::{create, files, wrong};
-use netsplit_report::verdict::BUILD;
 use netsplit_search::generator::{Generator, flags};
 use netsplit_search::result_lines;
 use netsplit_search::sweep::SeedResult;
+use netsplit_testbed::run::BUILD;
 
 /// Worst verdict of each seed in a resumed file.
 pub(super) type ResumedSeeds = HashMap<u64, Verdict, FxBuildHasher>;
