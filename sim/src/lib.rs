@@ -247,8 +247,6 @@ fn main() -> std::process::ExitCode {
 //! `scenarios/README.md` is the reference of scenario files, and `netsplit schema` prints their schema for editors. Unit tests of
 //! single steps use [`netsplit::test_node`]. The model checker [`small_world`] visits every state of a system that is small enough.
 
-#[cfg(feature = "modes")]
-mod mode_list;
 #[cfg(doc)]
 pub mod sans_io;
 #[cfg(feature = "modes")]

@@ -1,18 +1,8 @@
 //! The modes and scenarios that ship, embedded: an installed `netsplit` works from anywhere.
 
 use include_dir::{Dir, include_dir};
-use netsplit_testbed::{AnyMode, Source};
-
-use crate::mode_list::map_modes;
-
-/// The modes that ship. A static, and no constant, so that they are compiled here, and not wherever they are named.
-pub static SHIPPED: [&dyn AnyMode; COUNT] = map_modes!(as_any_mode);
-
-const COUNT: usize = map_modes!(size_of_val).len();
-
-const fn as_any_mode(mode: &dyn AnyMode) -> &dyn AnyMode {
-    mode
-}
+pub use netsplit_shipped::SHIPPED;
+use netsplit_testbed::Source;
 
 static SCENARIOS: Dir<'static> = include_dir!("$NETSPLIT_SCENARIOS");
 

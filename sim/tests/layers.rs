@@ -17,7 +17,7 @@ const ENGINE: [&str; 5] = [
 ];
 
 /// Folders of the packages in `sim/`, from the bottom up.
-const PACKAGES: &str = "format raw supervisor checkers histories workloads testbed program search report cli async test tokio madsim .";
+const PACKAGES: &str = "format raw supervisor checkers histories workloads testbed program search report cli async test tokio madsim shipped .";
 
 /// Modules of the testbed, from the bottom up.
 const LAYERS: &str = "debug_text name random panics journal load faults setup world performance scenario quality generate model_check run modes";
@@ -134,4 +134,27 @@ fn first_build_of_a_test_has_no_command_line() {
         Some(true)
     );
     assert!(manifest["features"].get("default").is_none());
+}
+
+#[test]
+fn unit_tests_that_a_package_leaves_out_are_built_in_the_shared_package() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let shared = fs::read_to_string(root.join("sim/tests/units/Cargo.toml")).expect("it is there");
+    let protocols = fs::read_dir(root.join("src")).expect("it is there");
+    let protocols = protocols.map(|entry| entry.expect("it is readable").path());
+    let packages = PACKAGES
+        .split(' ')
+        .map(|folder| root.join("sim").join(folder));
+    // The facade and the list of modes have no unit tests.
+    let packages =
+        packages.filter(|folder| !folder.ends_with("sim") && !folder.ends_with("shipped"));
+    for folder in protocols.filter(|path| path.is_dir()).chain(packages) {
+        let manifest = fs::read_to_string(folder.join("Cargo.toml")).expect("it is a package");
+        let manifest: toml::Value = toml::from_str(&manifest).expect("it is TOML");
+        let name = manifest["package"]["name"].as_str().expect("it has a name");
+        let is_left_out =
+            manifest.get("lib").and_then(|lib| lib.get("test")) == Some(&false.into());
+        let target = format!("name = \"{}\"", name.replace('-', "_"));
+        assert_eq!(shared.contains(&target), is_left_out, "{name}");
+    }
 }

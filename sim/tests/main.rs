@@ -40,7 +40,7 @@ mod manual;
 #[cfg(feature = "modes")]
 mod manual_examples;
 mod mode_declarations;
-#[path = "../src/mode_list.rs"]
+#[path = "../shipped/src/mode_list.rs"]
 mod mode_list;
 mod model_check;
 mod node_classes;
