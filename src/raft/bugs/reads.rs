@@ -21,7 +21,7 @@ pub(super) fn read_joins_sent_round(server: &mut Server, now: Now, input: In, ou
         let fits = reads
             .into_iter()
             .all(|read| leader.reads.push(read).is_ok());
-        debug_assert!(fits, "they were in the queue before");
+        assert!(fits, "they were in the queue before");
     }
 }
 
