@@ -40,7 +40,7 @@ mod manual;
 #[cfg(feature = "modes")]
 mod manual_examples;
 mod mode_declarations;
-#[path = "../src/mode_list.rs"]
+#[path = "../shipped/src/mode_list.rs"]
 mod mode_list;
 mod model_check;
 mod node_classes;
@@ -49,6 +49,7 @@ mod outputs;
 mod properties;
 mod quorum_accounting;
 mod quorum_register;
+mod registers;
 mod released_names;
 mod replaced_files;
 mod replication;
