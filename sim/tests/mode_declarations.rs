@@ -10,7 +10,8 @@ use netsplit::{
     Incarnation, Input, Mode, Never, NodeClass, NodeId, Now, OpKind, Operation, Outbox, Process,
     Protocol, Size, Span, SpanRange,
 };
-use netsplit_search::bench::matrix;
+use netsplit_report::throughput::Page;
+use netsplit_search::bench::case::Case;
 use netsplit_sim::{AnyMode, Source};
 use netsplit_testbed::world::runtime::Backend;
 
@@ -305,10 +306,10 @@ fn mode_without_options_refuses_only_a_key_in_their_table() {
 #[test]
 fn default_benchmarks_fit_a_small_mode_without_plain_writes() {
     idle!(&[NodeClass::alike(1..=4)], [ReadWrite]);
-    let cases = matrix::of(&Idle);
-    assert!(cases.iter().any(|case| case.name.ends_with("4 servers")));
-    for case in cases {
-        let error = Idle.read(&case.source).err();
+    let cases = Case::all(&Idle);
+    assert!(cases.iter().any(|case| case.name.ends_with("nodes 4")));
+    for case in &cases {
+        let error = case.scenario().err();
         assert_eq!(
             error.map(|error| error.in_one_line()),
             None,
@@ -316,6 +317,14 @@ fn default_benchmarks_fit_a_small_mode_without_plain_writes() {
             case.name
         );
     }
+    // The mode does not tell when a write has reached every replica.
+    let searches = cases
+        .iter()
+        .filter(|it| it.name.contains("sync: base") || it.name.ends_with("partition"));
+    let results = searches.map(|it| (it.name.clone(), it.measure().expect("it is valid")));
+    let page = Page::new(&[&Idle], &results.collect()).text;
+    assert!(page.contains("| `idle` (acknowledged) | 0 |"), "{page}");
+    assert!(!page.contains("Catch-up"), "{page}");
 }
 
 #[test]
@@ -329,7 +338,7 @@ fn benchmarks_need_one_cluster_size() {
         ..BenchProfile::DEFAULT
     };
     idle! { ANY, [Write], const EXTRAS: Extras<Self> = Extras { bench: ONE, ..Extras::DEFAULT }; }
-    assert!(<dyn AnyMode>::refuses_bench(&Idle).is_none() && !matrix::of(&Idle).is_empty());
+    assert!(<dyn AnyMode>::refuses_bench(&Idle).is_none() && !Case::all(&Idle).is_empty());
 }
 
 #[test]

@@ -192,8 +192,8 @@ pub(super) const BENCH: BenchProfile = BenchProfile {
         "replication interval",
         &[
             "interval = \"100ms\"",
+            "interval = \"300ms\"",
             "interval = \"1s\"",
-            "interval = \"2s\"",
         ],
     )),
     warm_up: 5,

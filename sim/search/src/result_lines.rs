@@ -86,15 +86,10 @@ pub fn read(
     }
 }
 
-/// A result with the names of today. Failures that are stored with their scenario have them already.
+/// A result with the names of today, and with a claim for each assertion.
 fn migrated(mut result: SeedResult) -> SeedResult {
-    for (name, _) in &mut result.violated {
-        if result.scenario.is_none()
-            && let Some(today) = migrate::violation(&result.mode, name)
-        {
-            today.clone_into(name);
-        }
-    }
+    let scenario = result.scenario.as_deref();
+    migrate::results::violations(&result.mode, scenario, &mut result.violated);
     if let Some(tested) = result
         .tested
         .as_mut()

@@ -13,7 +13,6 @@ pub mod in_progress;
 mod judge;
 pub mod kept;
 mod majority;
-mod measure;
 mod noiseless;
 mod options;
 mod probe;
@@ -34,7 +33,6 @@ use serde::{Deserialize, Serialize};
 
 pub use self::judge::IDLE_CLIENTS;
 pub use self::majority::MajorityOutage;
-pub use self::measure::Measured;
 pub use self::options::{Measures, RunOptions};
 pub use self::probe::measure_pace;
 pub use self::runnable::Runnable;
@@ -117,10 +115,8 @@ pub struct Run {
     pub majority_outage: Option<MajorityOutage>,
     /// More about the service, if the run was made to measure it.
     pub service: Service,
-    /// Result of [`Measures::Performance`] or [`Measures::Load`].
+    /// Result of [`Measures::Performance`], [`Measures::Load`] or [`Measures::Traffic`].
     pub performance: Option<Box<Performance>>,
-    /// Result of [`Measures::Traffic`].
-    pub measured: Option<Box<Measured>>,
     /// Result of [`Measures::History`].
     pub history: Option<String>,
     /// Time from the end of the fault phase until the system had recovered.

@@ -6,16 +6,16 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use miette::Report;
 use netsplit_histories::InputLimit;
-use netsplit_testbed::scenario::scenario_seeds;
+use netsplit_testbed::scenario::{Source, scenario_seeds};
 
 use super::bench_report::FIGURES;
 use super::exit_code::{SUCCESS, VIOLATION};
 use super::experiment::ExperimentArgs;
-use super::{Testbed, print, progress, threads};
-use netsplit_report::counted;
-use netsplit_search::bench::selection::Selection;
+use super::{Testbed, files, print, progress, threads};
+use netsplit_search::bench::baseline::{Baseline, Changes, Entry};
+use netsplit_search::bench::case::Case;
 use netsplit_search::bench::slo::Slo;
-use netsplit_search::bench::{Results, baseline};
+use netsplit_search::bench::{self, Results};
 
 #[derive(Args)]
 pub(super) struct BenchArgs {
@@ -26,12 +26,11 @@ pub(super) struct BenchArgs {
     /// Write the page, its chart and the results into this folder. They cover all modes, so not with MODE_OR_FILE.
     #[arg(long, value_name = "FOLDER", conflicts_with = "mode")]
     out: Option<PathBuf>,
-    /// Measure the base cases again, and compare them with these results; exit code 1 if any differs. For a scenario, FILE is what --json
-    /// has written, and the exit code is 1 if a figure is worse beyond the tolerance or a case is missing.
+    /// Measure the base cases again, and print how they differ from these results as a Markdown table; exit code 1 if any differs. For a
+    /// scenario, FILE is what --json has written, and the exit code is 1 if a figure is worse beyond the tolerance or a case is missing.
     #[arg(long, value_name = "FILE", conflicts_with = "out", num_args = 0..=1, default_missing_value = "reports/throughput.json")]
     pub(super) check: Option<PathBuf>,
-    /// With --check, fail only if a figure is worse by more than this, and print the changes as a Markdown table. Default: 5% for a
-    /// scenario, and exact equality for modes.
+    /// With --check, fail only if a figure is worse by more than this. Default: 5% for a scenario, and exact equality for modes.
     #[arg(long, value_name = "PERCENT", requires = "check", value_parser = tolerance)]
     pub(super) tolerance: Option<f64>,
     /// For a scenario, the most that the 99th percentiles of latency and of replication lag may be. With lag=none only what clients see
@@ -86,79 +85,74 @@ impl Testbed<'_> {
                 miette::bail!("{} cannot be benchmarked: {reason}", mode.name());
             }
         }
-        let committed = args
-            .check
-            .as_deref()
-            .map(|path| self.read_baseline(path))
-            .transpose()?;
-        if let Some(folder) = &args.out {
-            super::try_folder(folder)?;
-        }
-        let selection = match &committed {
-            Some(baseline) => Selection::for_check(&modes, baseline),
-            None => Selection::for_report(&modes),
+        let mut cases = Vec::from_iter(modes.iter().flat_map(|mode| Case::all(*mode)));
+        let Some(path) = &args.check else {
+            args.out.as_deref().map(super::try_folder).transpose()?;
+            let results = measure(&cases, args)?;
+            return self.write_bench_report(&modes, &results, args.out.as_deref());
         };
-        let bar = progress(selection.cases());
-        let results = selection.measure(threads(args.jobs), || bar.inc(1))?;
-        bar.finish_and_clear();
-        if let Some((path, committed)) = args.check.as_deref().zip(committed) {
-            let Some(tolerance) = args.tolerance else {
-                return Ok(self.compare(path, &committed, &results));
-            };
-            let changes = baseline::changes(&committed, &results, tolerance);
-            print(&changes.markdown());
-            return Ok(if changes.passes() { SUCCESS } else { VIOLATION });
-        }
-        self.write_bench_report(&modes, &results, args.out.as_deref())
+        cases.retain(|case| case.is_checked);
+        let baseline = Baseline::of_modes(&self.read_baseline(path, args)?, &mut cases)?;
+        let results = measure(&cases, args)?;
+        let measured = results.iter().map(|(name, it)| Entry::of_case(name, it));
+        let changes = baseline.compare(&Vec::from_iter(measured), args.tolerance);
+        let remark = (!changes.passes() && args.tolerance.is_none()).then(|| {
+            format!(
+                "If that is intended, replace {} by the {FIGURES} of `{} bench --out FOLDER`.",
+                path.display(),
+                self.program
+            )
+        });
+        Ok(print_changes(&changes, remark))
     }
 
     /// Whether the argument names scenarios. `raft` is the mode, although `scenarios/raft` is a folder.
     fn is_scenario(&self, name: &str) -> bool {
         let is_path = name == "-" || name.contains(['/', '\\', '.']);
-        self.mode(name).is_err() && (is_path || super::files::locate(Path::new(name)).exists())
+        self.mode(name).is_err() && (is_path || files::locate(Path::new(name)).exists())
     }
 
-    /// Reads the file of `--check`. That option also takes a mode that follows it for its file.
-    fn read_baseline(&self, path: &Path) -> Result<Results, Report> {
+    /// Reads the file of `--check`. It may not be an output too, or a failed check would pass when it is repeated.
+    pub(super) fn read_baseline(&self, path: &Path, args: &BenchArgs) -> Result<Source, Report> {
         let name = path.to_string_lossy();
+        // The option also takes a mode that follows it for its file.
         if !path.is_file() && self.mode(&name).is_ok() {
-            return Err(miette::miette!(
+            miette::bail!(
                 help = format!("put the mode first: {} bench {name} --check", self.program),
                 "--check takes a file of results, but `{name}` is a mode"
-            ));
+            );
         }
-        read(path)
-    }
-
-    fn compare(&self, path: &Path, committed: &Results, results: &Results) -> u8 {
-        let changed = baseline::compare(committed, results);
-        let cases = counted(results.len(), "case");
-        if changed.is_empty() {
-            print(&format!("{cases}: as committed\n"));
-            return SUCCESS;
+        let source = files::read(path, InputLimit::RESULTS).map_err(|error| {
+            let help = "write a baseline with `bench FILE --json BASELINE`, or for whole modes with `bench --out FOLDER`";
+            miette::miette!(help = help, "{error}")
+        })?;
+        let full = path.canonicalize().ok().filter(|_| path.is_file());
+        let is_baseline = |output: &PathBuf| full.is_some() && output.canonicalize().ok() == full;
+        if args.experiment.outputs().any(is_baseline) {
+            miette::bail!(
+                help = "write the new figures to another file, or leave out --check",
+                "{name} is the baseline, which the output would overwrite"
+            );
         }
-        print(&format!(
-            "{}\n{} of {cases} {}. If that is intended, replace {} by the {FIGURES} of `{} bench --out FOLDER`\n",
-            changed.join("\n"),
-            changed.len(),
-            if changed.len() == 1 {
-                "differs"
-            } else {
-                "differ"
-            },
-            path.display(),
-            self.program
-        ));
-        VIOLATION
+        Ok(source)
     }
 }
 
-fn read(path: &Path) -> Result<Results, Report> {
-    let help = "this is the file that `bench --out FOLDER` writes";
-    let text = super::files::read(path, InputLimit::RESULTS)
-        .map_err(|error| miette::miette!(help = help, "{error}"))?
-        .text;
-    serde_json::from_str(&text)
-        .map(netsplit_format::migrate::baseline)
-        .map_err(|error| miette::miette!(help = help, "{}: {error}", path.display()))
+fn measure(cases: &[Case<'_>], args: &BenchArgs) -> Result<Results, Report> {
+    let (bar, mut results) = (progress(cases.len() as u64), Results::new());
+    let take = |case: &Case<'_>, figures| {
+        bar.inc(1);
+        results.insert(case.name.clone(), figures);
+    };
+    let ended = bench::measure_each(cases, (threads(args.jobs), &|| false), Case::measure, take);
+    bar.finish_and_clear();
+    ended?;
+    Ok(results)
+}
+
+/// Prints a comparison with a baseline, and returns its exit code.
+pub(super) fn print_changes(changes: &Changes, remark: Option<String>) -> u8 {
+    let remark = remark.map(|text| format!("\n{text}\n"));
+    print(&(changes.markdown() + &remark.unwrap_or_default()));
+    if changes.passes() { SUCCESS } else { VIOLATION }
 }

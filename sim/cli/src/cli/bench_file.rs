@@ -1,28 +1,26 @@
 //! `netsplit bench FILE`: finds the sustainable rate of scenarios, and compares it with a baseline.
 
-use std::ops::ControlFlow;
-use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 use std::time::Duration;
 
 use miette::Report;
-use netsplit_histories::InputLimit;
 use netsplit_testbed::run::Runnable;
 use netsplit_testbed::scenario::Source;
 
-use super::bench::BenchArgs;
-use super::exit_code::{INVALID, SUCCESS, UNKNOWN, VIOLATION};
+use super::bench::{BenchArgs, print_changes};
+use super::exit_code::{INVALID, SUCCESS, UNKNOWN};
 use super::experiment::terminal_width;
 use super::interrupt;
-use super::{Testbed, files, print, progress, threads};
-use crate::experiment::gate::Baseline;
-use crate::experiment::{Experiment, Row, label, table};
-use netsplit_report::diagnostic;
+use super::{Testbed, print, progress, threads};
+use crate::experiment::{Experiment, Row, json, label, table};
 use netsplit_report::output::lock;
+use netsplit_report::{diagnostic, verdict};
+use netsplit_search::Job;
+use netsplit_search::bench::baseline::Baseline;
+use netsplit_search::bench::measure_each;
 use netsplit_search::bench::slo::Slo;
 use netsplit_search::bench::sustainable::{self, IGNORED_KEYS, Probe, Query, Sustainable};
 use netsplit_search::settings::Cell;
-use netsplit_search::{Job, in_order_until};
 
 /// Default of `--tolerance`.
 const TOLERANCE: f64 = 0.05;
@@ -45,12 +43,17 @@ impl Testbed<'_> {
                 return Ok(INVALID);
             }
         };
-        let baseline = args.check.as_deref().map(|it| read_baseline(it, args));
-        let baseline = baseline.transpose()?;
+        let baseline = match &args.check {
+            Some(path) => Some(Baseline::of_scenarios(&self.read_baseline(path, args)?)?),
+            None => None,
+        };
         args.experiment.prepare(std::iter::empty())?;
         let searches = Mutex::new(vec![Vec::new(); scenarios.len()]);
         let slo = bound(args, baseline.as_ref())?;
-        let rates = Vec::from_iter(cells.iter().map(|cell| baseline.as_ref()?.rate_of(cell)));
+        let rates = Vec::from_iter(cells.iter().map(|cell| {
+            let (title, varied) = (verdict::title(&cell.file), json::settings(&cell.varied));
+            baseline.as_ref()?.rate_of(&title, &varied)
+        }));
         let work = || self.search((&cells, &scenarios), (args, slo, &rates), &searches);
         interrupt::abandonable(work, |ended| {
             let searches = lock(&searches);
@@ -72,18 +75,19 @@ impl Testbed<'_> {
                 print("interrupted: not all searches were made\n");
                 return Ok(UNKNOWN);
             }
-            let tolerance = args.tolerance.unwrap_or(TOLERANCE);
-            let changes =
-                (baseline.as_ref()).map(|it| (it.compare(&experiment, tolerance), it.remark(slo)));
-            print(&match &changes {
-                Some((changes, remark)) => changes.markdown() + remark,
-                None => table::text(&experiment, terminal_width()),
-            });
+            let code = match &baseline {
+                Some(baseline) => {
+                    let measured = Vec::from_iter(experiment.rows.iter().map(Row::entry));
+                    let changes = baseline.compare(&measured, args.tolerance.or(Some(TOLERANCE)));
+                    print_changes(&changes, baseline.remark(slo))
+                }
+                None => {
+                    print(&table::text(&experiment, terminal_width()));
+                    SUCCESS
+                }
+            };
             args.experiment.write(&experiment)?;
-            Ok(match changes.is_none_or(|it| it.0.passes()) {
-                true => SUCCESS,
-                false => VIOLATION,
-            })
+            Ok(code)
         })
     }
 
@@ -103,8 +107,7 @@ impl Testbed<'_> {
             .flat_map(|(place, scenario)| seeds(&**scenario).map(move |seed| (place, seed)))
             .collect();
         let (modes, bar) = (self.modes, progress(jobs.len() as u64));
-        let find = |job: usize| {
-            let (place, seed) = jobs[job];
+        let find = |&(place, seed): &Job| {
             // A search that ends at once needs no progress.
             let on_probe = |probe: &Probe| {
                 if bar.elapsed() >= SILENCE {
@@ -121,55 +124,21 @@ impl Testbed<'_> {
                 on_probe: &on_probe,
                 ..Query::RATE
             };
-            (
-                place,
-                sustainable::find(modes, scenarios[place].source(), query),
-            )
+            sustainable::find(modes, scenarios[place].source(), query)
         };
-        let mut error = None;
-        in_order_until(
-            &interrupt::asked,
-            jobs.len(),
-            threads(args.jobs),
-            find,
-            |(place, found)| {
-                bar.inc(1);
-                match found {
-                    Ok(found) => lock(searches)[place].push(found),
-                    Err(wrong) => error = Some(wrong),
-                }
-                match error {
-                    None => ControlFlow::Continue(()),
-                    Some(_) => ControlFlow::Break(()),
-                }
-            },
-        );
+        let take = |&(place, _): &Job, found| {
+            bar.inc(1);
+            lock(searches)[place].push(found);
+        };
+        let ended = measure_each(&jobs, (threads(args.jobs), &interrupt::asked), find, take);
         bar.finish_and_clear();
-        error.map_or(Ok(()), |error| Err(error.into()))
+        Ok(ended?)
     }
-}
-
-/// Reads the file of `--check`. It may not be an output too, or a failed check would pass when it is repeated.
-fn read_baseline(path: &Path, args: &BenchArgs) -> Result<Baseline, Report> {
-    let source = files::read(path, InputLimit::RESULTS).map_err(|error| {
-        let help = "write a baseline with `bench FILE --json BASELINE`, and name it behind --check";
-        miette::miette!(help = help, "{error}")
-    })?;
-    let full = path.canonicalize().ok().filter(|_| path.is_file());
-    let is_baseline = |output: &PathBuf| full.is_some() && output.canonicalize().ok() == full;
-    if args.experiment.outputs().any(is_baseline) {
-        miette::bail!(
-            help = "write the new figures to another file, or leave out --check",
-            "{} is the baseline, which the output would overwrite",
-            path.display()
-        );
-    }
-    Ok(Baseline::read(&source)?)
 }
 
 /// The bound of a search. Rates within different bounds cannot be compared.
 fn bound(args: &BenchArgs, baseline: Option<&Baseline>) -> Result<Slo, Report> {
-    match (args.slo, baseline.and_then(Baseline::slo)) {
+    match (args.slo, baseline.and_then(|it| it.slo)) {
         (Some(asked), Some(stored)) if asked != stored => Err(miette::miette!(
             help = "leave out --slo, or write the baseline anew",
             "the baseline has the bound {stored}, and --slo is {asked}"

@@ -7,8 +7,8 @@ use netsplit_testbed::modes::AnyMode;
 
 use super::exit_code::SUCCESS;
 use super::{Testbed, print, write};
-use netsplit_report::chart::NotDrawn;
-use netsplit_report::throughput;
+use netsplit_report::chart::{self, NotDrawn};
+use netsplit_report::throughput::Page;
 use netsplit_search::bench::Results;
 
 /// Name of the results in a folder of reports.
@@ -22,15 +22,19 @@ impl Testbed<'_> {
         results: &Results,
         out: Option<&Path>,
     ) -> Result<u8, Report> {
-        let page = throughput::page(modes, results);
+        let Page {
+            text: page,
+            pictures,
+            ..
+        } = Page::new(modes, results);
         let Some(folder) = out else {
             print(&without_pictures(&page));
             return Ok(SUCCESS);
         };
         let mut is_drawn = true;
-        for picture in throughput::pictures(modes, results) {
-            let path = folder.join(&picture.file);
-            match picture.svg {
+        for (file, charts) in pictures {
+            let path = folder.join(file);
+            match chart::panels(&charts) {
                 Ok(svg) => write(&path, &svg)?,
                 Err(reason @ NotDrawn::Failed(_)) => {
                     miette::bail!("{} could not be drawn: {reason}", path.display());

@@ -377,7 +377,7 @@ impl Testbed<'_> {
             .draw(result.seed)?)
     }
 
-    /// The scenario of a failure. A line of an earlier release has none.
+    /// The scenario in the line of a failure, or else that of its seed.
     fn scenario_of(&self, result: &SeedResult) -> Result<Source, Report> {
         let path = format!("{}-{}.toml", result.mode, result.seed);
         let stored = result.scenario.clone().map(|text| Source::new(path, text));

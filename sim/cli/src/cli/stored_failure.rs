@@ -61,9 +61,7 @@ pub(super) fn scenario(path: &Path, seed: Option<u64>) -> Result<Source, Report>
         );
     }
     let (mode, seed) = (&result.mode, result.seed);
-    let help = format!(
-        "an earlier release wrote it; with that one, `sweep {mode} --print-scenario {seed}` prints the scenario"
-    );
+    let help = netsplit_format::migrate::results::how_to_get_scenario(mode, seed);
     let missing = || {
         miette::miette!(
             help = help,

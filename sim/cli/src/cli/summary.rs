@@ -135,7 +135,7 @@ impl SweepSummary {
         }
         self.graceful_stops.completed += swept.graceful_stops.completed;
         self.graceful_stops.timed_out += swept.graceful_stops.timed_out;
-        // Results of an earlier release lack the goals that were added since.
+        // A goal that no result has measured gets no line.
         let measured = self.goals.len().max(swept.goals.len());
         self.goals.resize(measured, (0, 0));
         for ((reached, furthest), (come, (_, steps))) in

@@ -51,11 +51,11 @@ fn members(experiment: &Experiment, row: &Row) -> Members {
 }
 
 /// Values by their keys from the top of the file. A key that is left out is `null`.
-pub(super) fn settings(all: &[Setting]) -> Value {
+pub(crate) fn settings(all: &[Setting]) -> Value {
     all.iter().map(|it| (it.key(), json!(it.value))).collect()
 }
 
-pub(super) fn cost(cost: Cost) -> Value {
+fn cost(cost: Cost) -> Value {
     let millis = |time: Option<Span>| time.map(|it| rounded(it.as_millis_f64()));
     json!({
         "writes_per_s": rounded(cost.rate),

@@ -2,16 +2,17 @@
 //! each module below writes it in one form.
 
 pub(crate) mod csv;
-pub(crate) mod gate;
 pub(crate) mod json;
 pub(crate) mod page;
 pub(crate) mod table;
 
+use netsplit::Span;
 use netsplit_testbed::run::{Runnable, Summary, Verdict};
 use netsplit_testbed::scenario::Source;
 use netsplit_testbed::world::runtime::Backend;
 
 use netsplit_report::{tested, verdict};
+use netsplit_search::bench::baseline::{EVERYWHERE, Entry, RESPONSE};
 use netsplit_search::bench::slo::Slo;
 use netsplit_search::bench::sustainable::Sustainable;
 use netsplit_search::figures::{Figure, Figures, Spread};
@@ -150,6 +151,29 @@ impl Row {
         row.notes.extend(warnings.map(|it| it.in_one_line()));
         row.notes.extend_from_slice(&median.notes);
         row
+    }
+
+    /// What is compared with a baseline: the rates within the bound, and all else at the rate of the baseline. A row is known by its
+    /// file and its varied keys, so `--option` shows as a change.
+    pub(crate) fn entry(&self) -> Entry {
+        let median = |figure| match figure {
+            Figure::Ok | Figure::Replicated => self.median(figure),
+            _ if self.at_baseline.is_empty() => self.median(figure),
+            _ => Some(Spread::of(&self.at_baseline, figure)?.median),
+        };
+        let cost = self.search().and_then(|it| it.cost);
+        let light = cost
+            .into_iter()
+            .flat_map(|it| [(RESPONSE, it.latency), (EVERYWHERE, it.everywhere)]);
+        let figures = Figure::all()
+            .map(|figure| (figure.key(), median(figure)))
+            .chain(light.map(|(key, time)| (key, time.map(Span::as_millis_f64))))
+            .filter_map(|(key, value)| Some((key.to_owned(), rounded(value?))));
+        Entry {
+            title: self.scenario.clone(),
+            varied: json::settings(&self.varied),
+            figures: figures.collect(),
+        }
     }
 
     fn spread(&self, figure: Figure) -> Option<Spread> {

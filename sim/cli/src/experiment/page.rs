@@ -3,14 +3,12 @@
 use std::fmt::Write as _;
 
 use netsplit::Span;
-use toml::Value;
 
 use super::{Experiment, Row, table};
 use netsplit_report::chart::{self, Axis, Chart, Line};
 use netsplit_report::ci::escaped;
 use netsplit_report::verdict;
 use netsplit_search::figures::Figure;
-use netsplit_search::settings::Setting;
 
 /// Plotted figures, with title and unit.
 const PLOTS: [(Figure, &str, &str); 6] = [
@@ -24,9 +22,6 @@ const PLOTS: [(Figure, &str, &str); 6] = [
 
 /// Largest number of lines that a reader can tell apart. Further ones get plots of their own.
 const MOST_LINES: usize = 6;
-
-/// Ratio of the largest value to the smallest from which an axis is logarithmic.
-const WIDE: f64 = 20.0;
 
 const OFFER: &str = "clients begin at most the offered operations, so an ok/s near that rate is the load, and not the capacity; \
 `bench` searches for the capacity";
@@ -262,7 +257,8 @@ fn plots(experiment: &Experiment) -> String {
     let keys = (0..experiment.keys().len()).rev();
     let key = keys.max_by_key(|key| values(Some(*key)).len());
     let names = values(key);
-    let (axis, places) = axis(rows, key, &names);
+    let label = key.map_or("scenario", |key| &rows[0].varied[key].name);
+    let (axis, places) = Axis::of_values(label, &names);
     let line_of = |row: &Row| {
         let file = (key.is_some() && experiment.names_files()).then(|| row.scenario.clone());
         // A key that moves together with that of the axis makes no line.
@@ -303,58 +299,4 @@ fn plots(experiment: &Experiment) -> String {
         }
     }
     html
-}
-
-/// Horizontal axis for the values of a key, and the place of each. It is to scale if all of them are quantities of one kind.
-fn axis(rows: &[Row], key: Option<usize>, names: &[String]) -> (Axis, Vec<f64>) {
-    let label = key.map_or("scenario", |key| &rows[0].varied[key].name);
-    let of_name = |name: &String| {
-        let mut settings = rows.iter().filter_map(|row| row.varied.get(key?));
-        quantity(settings.find(|it| it.text == *name)?)
-    };
-    let quantities: Option<Vec<_>> = names.iter().map(of_name).collect();
-    let is_one_kind =
-        |all: &Vec<(f64, &str)>| all.len() > 1 && all.iter().all(|it| it.1 == all[0].1);
-    let Some(quantities) = quantities.filter(is_one_kind) else {
-        let places = (0..names.len()).map(|place| place as f64).collect();
-        return (Axis::categories(label, names.to_vec()), places);
-    };
-    let places: Vec<f64> = quantities.iter().map(|it| it.0).collect();
-    let least = places.iter().copied().filter(|it| *it > 0.0);
-    let least = least.fold(f64::MAX, f64::min);
-    let axis = match places.iter().any(|it| *it / WIDE >= least) {
-        true => Axis::logarithmic(label),
-        false => Axis::linear(label),
-    };
-    let ticks = places.iter().copied().zip(names.iter().cloned());
-    (axis.ticks(ticks), places)
-}
-
-/// A value as a number and its unit, without a prefix such as `Ki` or `M`.
-fn quantity(setting: &Setting) -> Option<(f64, &str)> {
-    let text = match setting.value.as_ref()? {
-        Value::Integer(number) => return Some((*number as f64, "")),
-        Value::Float(number) => return Some((*number, "")),
-        other => other.as_str()?,
-    };
-    if let Ok(span) = text.parse::<Span>() {
-        return Some((span.as_millis_f64(), "ms"));
-    }
-    let (digits, unit) = text.split_at(text.find(|c: char| !c.is_ascii_digit() && c != '.')?);
-    let binary = [("Ki", 1u64 << 10), ("Mi", 1 << 20), ("Gi", 1 << 30)];
-    let decimal = [
-        ("k", 1_000),
-        ("K", 1_000),
-        ("M", 1_000_000),
-        ("G", 1_000_000_000),
-        ("", 1),
-    ];
-    let mut prefixes = binary.into_iter().chain(decimal);
-    let (unit, factor) = prefixes.find_map(|it| Some((unit.strip_prefix(it.0)?, it.1)))?;
-    // A range such as `1s..2s` is no single quantity.
-    let number = digits
-        .parse::<f64>()
-        .ok()
-        .filter(|_| !unit.contains(".."))?;
-    Some((number * factor as f64, unit))
 }

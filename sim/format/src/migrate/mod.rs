@@ -1,20 +1,18 @@
 //! The migration of stored files: scenarios, result lines and baselines of earlier releases get the names of today.
 //!
 //! `former_names.toml` has all former names, and no other module knows one. A renamed key keeps its position, so an error
-//! points at what the user wrote.
+//! points at what the user wrote. This file migrates scenarios, and [`results`] what commands have written.
 //!
 //! Anybody's mode can be called `raft`, or have a guarantee `fresh`. So a name of a mode in a scenario is replaced only if that mode
 //! lacks it, and has the present one.
 
-use std::collections::BTreeMap;
+pub mod results;
+
 use std::sync::LazyLock;
 
 use serde_json::Value;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
-
-/// Figures of a benchmark by case and name.
-type Baseline = BTreeMap<String, BTreeMap<String, u64>>;
 
 static FORMER: LazyLock<DeTable<'static>> = LazyLock::new(|| {
     let table = DeTable::parse(include_str!("former_names.toml"));
@@ -126,42 +124,6 @@ pub fn option_lines(mode: &str, lines: &[String], defaults: &dyn Fn() -> Value) 
     lines.iter().map(renamed).collect()
 }
 
-/// The present name of a violation in a result line of release 0.1.0. Only shipped modes have one, since a line does not say
-/// which names its mode has.
-pub fn violation(mode: &str, name: &str) -> Option<&'static str> {
-    table(&["modes", mode])?;
-    present(&["modes", mode, "invariants"], name).or_else(|| present(&["guarantees"], name))
-}
-
-/// Renames the cases and figures of a baseline of release 0.1.0, which is told by the name of its base cases.
-pub fn baseline(stored: Baseline) -> Baseline {
-    if !stored.keys().any(|case| case.ends_with(": usual")) {
-        return stored;
-    }
-    let renamed = stored.iter().map(|(case, figures)| {
-        let mut words = case.split(' ');
-        let mode = words.next().unwrap_or_default();
-        let words = words.map(|word| present(&["baseline", "cases"], word).unwrap_or(word));
-        let case = format!("{mode} {}", Vec::from_iter(words).join(" "));
-        let name = |former: &String| figure(mode, former).unwrap_or_else(|| former.clone());
-        let figures = figures.iter().map(|(former, value)| (name(former), *value));
-        (case, figures.collect())
-    });
-    renamed.collect()
-}
-
-/// The present name of a figure, if it has another one.
-fn figure(mode: &str, name: &str) -> Option<String> {
-    match name.rsplit_once(' ') {
-        None => present(&["baseline", "counts"], name).map(str::to_owned),
-        Some((_, "us")) => pairs(&["baseline", "durations"])
-            .find_map(|(former, today)| Some(format!("{today}{}", name.strip_prefix(former)?))),
-        Some((kind, unit)) => {
-            present(&["modes", mode, "messages"], kind).map(|kind| format!("{kind} {unit}"))
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use serde_json::json;
@@ -201,8 +163,6 @@ mod tests {
         assert_eq!(position("mine", "expires", &["ttl"]), Some(0));
         assert_eq!(position("ravel", "leads", &["leader_announce"]), Some(0));
         assert_eq!(position("ravel", "leads", &["becomes leader"]), Some(0));
-        assert_eq!(violation("raft", "genuine"), Some("no_phantom_reads"));
-        assert_eq!(violation("mine", "fresh"), None);
     }
 
     #[test]
@@ -218,23 +178,6 @@ mod tests {
             let mut table = DeValue::Table(DeTable::parse(line).unwrap().into_inner());
             options("zone_sync", &mut table, &|| defaults.clone());
             assert!(table.get("keyval").unwrap().get_ref().get(key).is_some());
-        }
-    }
-
-    #[test]
-    fn baseline_of_the_first_release_gets_the_present_names() {
-        let former = json!({
-            "raft steady: usual": { "done": 1, "seen after p50 us": 2, "ask messages": 3, "ask bytes": 4, "vote bytes": 5 },
-            "session_data main dies": { "done messages": 6, "longest wait longest us": 7, "promised us": 8, "window us": 9 },
-        });
-        let today = json!({
-            "raft steady: base": { "ok": 1, "staleness p50 us": 2, "request messages": 3, "request bytes": 4, "vote bytes": 5 },
-            "session_data primary dies": { "batch_ack messages": 6, "max latency longest us": 7, "recovery timeout us": 8, "window us": 9 },
-        });
-        let later = json!({ "raft main dies": { "ask messages": 1 } });
-        for (stored, expected) in [(former, today), (later.clone(), later)] {
-            let stored = serde_json::from_value(stored).unwrap();
-            assert_eq!(json!(baseline(stored)), expected);
         }
     }
 }

@@ -23,6 +23,7 @@
 mod draw;
 #[cfg(feature = "plot")]
 mod scale;
+mod values;
 
 use std::fmt;
 use std::ops::RangeInclusive;

@@ -1,193 +1,185 @@
 //! Sections and charts on sync throughput: the headline, one for each parameter, and catch-up.
 
-use netsplit_testbed::modes::AnyMode;
+use std::fmt::Write as _;
 
-use super::{Picture, table, time};
+use super::{Page, Section, part, table, time};
 use crate::chart::{Axis, Chart, Line};
-use netsplit_search::bench::sync::question::{BASE, Point, Question};
-use netsplit_search::bench::sync::subject::{Subject, has_all_shipped};
-use netsplit_search::bench::sync::{BUSY, BYTES, IS_LOWER_BOUND, REPLICATED, catch_up};
-use netsplit_search::bench::{Figures, Results};
+use netsplit_search::bench::Figures;
+use netsplit_search::bench::metric::{
+    ACKNOWLEDGED, BUSY, BYTES, IS_LOWER_BOUND, REPLICATED, catch_up,
+};
+use netsplit_search::bench::question::{QUESTIONS, Question};
+use netsplit_search::bench::subject::Subject;
 
 /// Share of the time from which a resource counts as the limit, in percent. Queues form before it is busy all the time.
 const FULL: u64 = 75;
 
-const CATCH_UP: &str = "catch_up";
-
-/// Results of the sync cases.
-pub(super) struct SyncReport<'a> {
-    /// Subjects that were measured. The place of each selects its look in all charts.
-    subjects: Vec<Subject<'a>>,
-    results: &'a Results,
-    /// Whether the findings apply, which compare the shipped modes.
-    has_findings: bool,
+/// A subject that was measured.
+struct Row<'a> {
+    subject: Subject<'a>,
+    /// Figures of its base case.
+    base: &'a Figures,
+    /// The look of its line in all charts.
+    style: usize,
 }
 
-/// Words for a parameter.
-struct Wording {
-    /// Name of its chart and of its findings.
-    key: &'static str,
-    title: &'static str,
-    axis: &'static str,
-    about: &'static str,
+impl Row<'_> {
+    /// Words behind the name of the mode.
+    fn suffix(&self) -> String {
+        match self.base.contains_key(ACKNOWLEDGED) {
+            true => self.subject.suffix() + " (acknowledged)",
+            false => self.subject.suffix(),
+        }
+    }
+
+    fn label(&self) -> String {
+        format!("`{}`{}", self.subject.mode.name(), self.suffix())
+    }
+
+    fn line(&self) -> Line {
+        Line::new(format!("{}{}", self.subject.mode.name(), self.suffix())).style(self.style)
+    }
 }
 
-fn wording(question: Question) -> Wording {
-    let (key, title, axis, about) = match question {
-        Question::Nodes => (
-            "nodes",
-            "number of servers",
-            "servers",
-            "Servers that only coordinate are not counted.",
-        ),
-        Question::Interval => (
-            "interval",
-            "interval",
-            "interval (ms)",
-            "For modes whose replicas synchronise periodically.",
-        ),
-        Question::Bandwidth => (
-            "bandwidth",
-            "bandwidth",
-            "bandwidth of a link (Mbit/s)",
-            "Each pair of nodes has a link of its own in each direction.",
-        ),
-        Question::Distance => (
-            "distance",
-            "distance",
-            "one-way latency between servers (ms)",
-            "The servers are in a rack, in a region, or across a continent. Clients stay equally near to all of them.",
-        ),
-        Question::Loss => (
-            "loss",
-            "message loss",
-            "messages lost (%)",
-            "Messages are lost on all links, also on those of clients.",
-        ),
+pub(super) fn add_sections(page: &mut Page<'_>) {
+    let subjects = page.modes.iter().flat_map(|mode| Subject::all(*mode));
+    let rows = Vec::from_iter(subjects.enumerate().filter_map(|(style, subject)| {
+        let base = page.figures(&subject.base())?;
+        Some(Row {
+            subject,
+            base,
+            style,
+        })
+    }));
+    if rows.is_empty() {
+        return;
+    }
+    add_headline(page, &rows);
+    for question in &QUESTIONS {
+        add_question(page, &rows, question);
+    }
+    add_catch_up(page, &rows);
+}
+
+fn add_headline(page: &mut Page<'_>, rows: &[Row<'_>]) {
+    let cells = |row: &Row<'_>| {
+        vec![
+            row.label(),
+            rate_in_words(row.base),
+            limit(row.base).to_owned(),
+            time(row.base, "lag p50"),
+            time(row.base, "lag p99"),
+            (row.base.get(BYTES)).map_or("-".into(), |bytes| two_digits(*bytes)),
+        ]
     };
-    Wording {
-        key,
-        title,
-        axis,
-        about,
+    let head = [
+        "mode",
+        "writes/s",
+        "limit",
+        "lag p50",
+        "lag p99",
+        "bytes a write",
+    ];
+    let numbers = table(&head, &Vec::from_iter(rows.iter().map(cells)));
+    let (before, after) = (include_str!("headline.md"), include_str!("terms.md"));
+    let _ = write!(page.text, "\n{before}\n{numbers}\n{after}");
+    if rows.iter().any(|row| row.base.contains_key(ACKNOWLEDGED)) {
+        let _ = write!(page.text, "\n{}", include_str!("acknowledged.md"));
+    }
+    let modes = page.modes.iter();
+    let notes = modes.filter_map(|mode| part(include_str!("shipped_modes.md"), mode.name()));
+    let notes = Vec::from_iter(notes).join("\n");
+    if !notes.is_empty() {
+        let _ = write!(page.text, "\n## What each mode does\n\n{notes}\n");
     }
 }
 
-/// A subject with its style, and the points of one question that were measured.
-type Row<'a> = (usize, Subject<'a>, Vec<(Point, &'a Figures)>);
-
-impl<'a> SyncReport<'a> {
-    pub(super) fn new(modes: &[&'a dyn AnyMode], results: &'a Results) -> SyncReport<'a> {
-        let mut subjects = Subject::all(modes);
-        subjects.retain(|subject| results.contains_key(&subject.case_name(BASE)));
-        SyncReport {
-            subjects,
-            results,
-            has_findings: has_all_shipped(modes),
-        }
-    }
-
-    pub(super) fn is_empty(&self) -> bool {
-        self.subjects.is_empty()
-    }
-
-    fn figures(&self, subject: &Subject<'_>, setting: &str) -> Option<&'a Figures> {
-        self.results.get(&subject.case_name(setting))
-    }
-
-    pub(super) fn headline(&self) -> String {
-        let row = |subject: &Subject<'_>| {
-            let figures = self.figures(subject, BASE)?;
-            let bytes = figures.get(BYTES).map(|bytes| two_digits(*bytes));
-            Some(vec![
-                label(subject),
-                rate(Some(figures)),
-                limit(figures).to_owned(),
-                time(figures, "lag p50"),
-                time(figures, "lag p99"),
-                bytes.unwrap_or("-".into()),
-            ])
-        };
-        let head = [
-            "mode",
-            "writes/s",
-            "limit",
-            "lag p50",
-            "lag p99",
-            "bytes a write",
-        ];
-        table(&head, self.subjects.iter().filter_map(row))
-    }
-
-    fn rows(&self, question: Question) -> Vec<Row<'a>> {
-        let row = |(style, subject): (usize, &Subject<'a>)| {
-            let points = question.points(subject).into_iter();
-            let measured = points.filter_map(|point| {
-                let figures = self.figures(subject, &point.setting.name)?;
-                Some((point, figures))
-            });
-            (style, *subject, measured.collect::<Vec<_>>())
-        };
-        let rows = self.subjects.iter().enumerate().map(row);
-        rows.filter(|(.., points)| !points.is_empty()).collect()
-    }
-
-    /// A heading with its findings, chart and table.
-    fn section(&self, heading: &str, key: &str, about: &str, numbers: &str) -> String {
-        let findings = super::part(include_str!("shipped_findings.md"), key);
-        let findings = findings.filter(|_| self.has_findings);
-        let findings = findings.map_or(String::new(), |text| format!("{text}\n\n"));
-        let file = file(key);
-        format!("\n## {heading}\n\n{findings}![{heading}]({file})\n\n{about}\n\n{numbers}")
-    }
-
-    pub(super) fn sections(&self) -> String {
-        let mut text = String::new();
-        for question in Question::ALL {
-            let (rows, words) = (self.rows(question), wording(question));
-            if rows.is_empty() {
-                continue;
+/// Adds throughput and lag by one parameter.
+fn add_question(page: &mut Page<'_>, rows: &[Row<'_>], question: &Question) {
+    let is_asked = |row: &&Row<'_>| row.subject.questions().any(|it| it.key == question.key);
+    let (mut answers, mut values) = (Vec::new(), Vec::new());
+    for row in rows.iter().filter(is_asked) {
+        let points = question.points(&row.subject).into_iter();
+        let points = points.filter_map(|(value, case)| Some((value, page.figures(&case)?)));
+        let points: Vec<(String, &Figures)> = points.collect();
+        for (value, _) in &points {
+            if !values.contains(value) {
+                values.push(value.clone());
             }
-            let columns = columns(&rows);
-            let row = |(_, subject, points): &Row<'_>| {
-                let cells = columns.iter().map(|column| {
-                    let found = points.iter().find(|(point, _)| point.label == column.label);
-                    found.map_or(String::new(), |(_, figures)| cell(figures))
-                });
-                [label(subject)].into_iter().chain(cells).collect()
-            };
-            let labels = columns.iter().map(|column| column.label.as_str());
-            let head: Vec<&str> = ["writes/s (lag p99)"].into_iter().chain(labels).collect();
-            let numbers = table(&head, rows.iter().map(row));
-            let heading = format!("By {}", words.title);
-            text += &self.section(&heading, words.key, words.about, &numbers);
         }
-        text + &self.catch_up_section()
+        answers.extend((!points.is_empty()).then_some((row, points)));
     }
+    let (axis, places) = Axis::of_values(question.title, &values);
+    let mut columns = Vec::from_iter(places.into_iter().zip(values.iter().map(String::as_str)));
+    columns.sort_by(|one, other| one.0.total_cmp(&other.0));
+    // For each row the figures in each column, if that case was measured.
+    let grid = Vec::from_iter(answers.iter().map(|(row, points)| {
+        let figures = |value| Some(points.iter().find(|it| it.0 == value)?.1);
+        (
+            row,
+            Vec::from_iter(columns.iter().map(|it| (it.0, figures(it.1)))),
+        )
+    }));
+    let chart = |title: &str, unit: &str, y: &dyn Fn(&Figures) -> Option<f64>| {
+        let lines = grid.iter().map(|(row, cells)| {
+            let points = cells.iter().filter_map(|(x, it)| Some((*x, y((*it)?)?)));
+            row.line().points(points)
+        });
+        let title = format!("{title} by {}", question.title);
+        Chart::new(title, axis.clone(), Axis::logarithmic(unit)).lines(lines)
+    };
+    let cells = grid.iter().map(|(row, cells)| {
+        let cells = cells.iter().map(|(_, it)| it.map(cell).unwrap_or_default());
+        [row.label()].into_iter().chain(cells).collect()
+    });
+    let head = ["writes/s (lag p99)"].into_iter();
+    page.add(Section {
+        key: question.key,
+        introduction: &format!("## By {}\n\n{}\n", question.title, question.about),
+        charts: vec![
+            chart("Sync throughput", "writes/s", &|it| Some(rate(it)? as f64)),
+            chart("Lag", "lag p99 (ms)", &|it| {
+                Some(*it.get("lag p99 us")? as f64 / 1e3)
+            }),
+        ],
+        head: &Vec::from_iter(head.chain(columns.iter().map(|it| it.1))),
+        rows: cells.collect(),
+    });
+}
 
-    fn catch_up_section(&self) -> String {
-        let row = |subject: &Subject<'_>| {
-            let figures = self.figures(subject, catch_up::NAME)?;
-            let count = |name| figures.get(name).map_or("-".into(), u64::to_string);
-            let time = |name: &str| match figures.contains_key(&format!("{name} us")) {
-                true => time(figures, name),
-                false => "not in 40 s".into(),
-            };
-            Some(vec![
-                label(subject),
-                subject.mode.load().master.to_owned(),
-                count(catch_up::ACKNOWLEDGED),
-                count(catch_up::BACKLOG),
-                time("catch-up median"),
-                time("catch-up longest"),
-                count(catch_up::REMAINING),
-            ])
+fn add_catch_up(page: &mut Page<'_>, rows: &[Row<'_>]) {
+    let rows = rows.iter();
+    let rows = rows.filter_map(|row| Some((row, page.figures(&row.subject.catch_up())?)));
+    let cells = |(row, figures): (&Row<'_>, &Figures)| {
+        let count = |name| figures.get(name).map_or("-".into(), u64::to_string);
+        let time = |name: &str| match figures.contains_key(&format!("{name} us")) {
+            true => time(figures, name),
+            false => "not in 40 s".into(),
         };
-        let rows: Vec<Vec<String>> = self.subjects.iter().filter_map(row).collect();
-        if rows.is_empty() {
-            return String::new();
-        }
-        let head = [
+        vec![
+            row.label(),
+            row.subject.mode.load().master.to_owned(),
+            count(catch_up::ACKNOWLEDGED),
+            count(catch_up::BACKLOG),
+            time("catch-up median"),
+            time("catch-up longest"),
+            count(catch_up::REMAINING),
+        ]
+    };
+    let line = |(row, figures): (&Row<'_>, &Figures)| {
+        let point = |(millis, name)| Some((millis as f64 / 1e3, *figures.get(&name)? as f64));
+        row.line().points(catch_up::samples().filter_map(point))
+    };
+    let chart = Chart::new(
+        "Backlog in and after a partition of 10 s",
+        Axis::linear("time since the partition began (s)"),
+        Axis::linear("acknowledged writes that a replica lacks"),
+    );
+    let section = Section {
+        key: "catch_up",
+        introduction: include_str!("catch_up.md"),
+        charts: vec![chart.lines(rows.clone().map(line))],
+        head: &[
             "mode",
             "role cut off",
             "acknowledged meanwhile",
@@ -195,107 +187,31 @@ impl<'a> SyncReport<'a> {
             "catch-up, median",
             "longest",
             "missing after 40 s",
-        ];
-        let about = include_str!("catch_up.md").trim_end();
-        let numbers = table(&head, rows);
-        self.section("Catch-up after a partition", CATCH_UP, about, &numbers)
-    }
-
-    pub(super) fn pictures(&self) -> Vec<Picture> {
-        let of = |question| {
-            let rows = self.rows(question);
-            let key = wording(question).key;
-            (!rows.is_empty()).then(|| Picture::new(file(key), &panels(question, &rows)))
-        };
-        let mut pictures: Vec<Picture> = Question::ALL.into_iter().filter_map(of).collect();
-        let line = |(style, subject): (usize, &Subject<'_>)| {
-            let figures = self.figures(subject, catch_up::NAME)?;
-            let point = |(millis, name)| Some((millis as f64 / 1e3, *figures.get(&name)? as f64));
-            Some(line(style, subject).points(catch_up::samples().filter_map(point)))
-        };
-        let chart = Chart::new(
-            "Backlog in and after a partition of 10 s",
-            Axis::linear("time since the partition began (s)"),
-            Axis::linear("acknowledged writes that a replica lacks"),
-        );
-        let chart = chart.lines(self.subjects.iter().enumerate().filter_map(line));
-        pictures.extend((!chart.is_empty()).then(|| Picture::new(file(CATCH_UP), &[chart])));
-        pictures
-    }
-}
-
-fn file(key: &str) -> String {
-    format!("throughput/{key}.svg")
-}
-
-/// Points of all rows, each label once, by value.
-fn columns<'a>(rows: &'a [Row<'_>]) -> Vec<&'a Point> {
-    let mut columns: Vec<&Point> = Vec::new();
-    for (point, _) in rows.iter().flat_map(|(.., points)| points) {
-        if columns.iter().all(|known| known.label != point.label) {
-            columns.push(point);
-        }
-    }
-    let place = |point: &Point| point.x.unwrap_or(f64::MAX);
-    columns.sort_by(|one, other| place(one).total_cmp(&place(other)));
-    columns
-}
-
-/// Throughput and lag by one parameter.
-fn panels(question: Question, rows: &[Row<'_>]) -> [Chart; 2] {
-    let (words, columns) = (wording(question), columns(rows));
-    let numbers: Option<Vec<f64>> = columns.iter().map(|column| column.x).collect();
-    let axis = match (&numbers, question) {
-        (None, _) => Axis::categories(words.title, columns.iter().map(|it| &it.label)),
-        (Some(numbers), Question::Nodes) => Axis::linear(words.axis).ticks(ticks(numbers)),
-        (Some(numbers), _) => Axis::logarithmic(words.axis).ticks(ticks(numbers)),
+        ],
+        rows: rows.map(cells).collect(),
     };
-    let x = |point: &Point| match numbers {
-        Some(_) => point.x,
-        None => Some(columns.iter().position(|it| it.label == point.label)? as f64),
-    };
-    let panel = |title: &str, label: &str, figure: &str, unit: f64| {
-        let lines = rows.iter().map(|(style, subject, points)| {
-            let points = points.iter();
-            let points =
-                points.filter_map(|(at, it)| Some((x(at)?, *it.get(figure)? as f64 / unit)));
-            line(*style, subject).points(points)
-        });
-        let title = format!("{title} by {}", words.title);
-        Chart::new(title, axis.clone(), Axis::logarithmic(label)).lines(lines)
-    };
-    [
-        panel("Sync throughput", "replicated writes/s", REPLICATED, 1.0),
-        panel("Lag", "lag p99 (ms)", "lag p99 us", 1e3),
-    ]
-}
-
-fn ticks(numbers: &[f64]) -> impl Iterator<Item = (f64, String)> {
-    numbers.iter().map(|number| (*number, number.to_string()))
-}
-
-fn line(style: usize, subject: &Subject<'_>) -> Line {
-    Line::new(format!("{}{}", subject.mode.name(), subject.suffix())).style(style)
-}
-
-fn label(subject: &Subject<'_>) -> String {
-    format!("`{}`{}", subject.mode.name(), subject.suffix())
+    page.add(section);
 }
 
 fn cell(figures: &Figures) -> String {
     match figures.contains_key("lag p99 us") {
-        true => format!("{} ({})", rate(Some(figures)), time(figures, "lag p99")),
-        false => rate(Some(figures)),
+        true => format!("{} ({})", rate_in_words(figures), time(figures, "lag p99")),
+        false => rate_in_words(figures),
     }
 }
 
-fn rate(figures: Option<&Figures>) -> String {
-    let Some((figures, rate)) = figures.and_then(|it| Some((it, it.get(REPLICATED)?))) else {
-        return "-".into();
-    };
-    match figures.contains_key(IS_LOWER_BOUND) {
-        true => format!("at least {}", two_digits(*rate)),
-        false => two_digits(*rate),
+fn rate(figures: &Figures) -> Option<u64> {
+    figures
+        .get(REPLICATED)
+        .or(figures.get(ACKNOWLEDGED))
+        .copied()
+}
+
+fn rate_in_words(figures: &Figures) -> String {
+    match rate(figures).map(two_digits) {
+        Some(rate) if figures.contains_key(IS_LOWER_BOUND) => format!("at least {rate}"),
+        Some(rate) => rate,
+        None => "-".into(),
     }
 }
 

@@ -11,6 +11,7 @@ use netsplit::{Outcome, Span, Time};
 use crate::name::Name;
 use crate::setup::Setup;
 pub use crate::setup::bounds::PerformanceBounds;
+use crate::world::Traffic;
 pub use crate::world::nodes::meter::AckedWrite;
 use crate::world::nodes::meter::{Readings, Work};
 use netsplit_checkers::history::Headers;
@@ -39,6 +40,11 @@ pub struct Performance {
     pub flushes: u64,
     /// Bytes that servers sent each other within the window, with the headers of packets.
     pub server_bytes: u64,
+    /// Messages that servers and clients sent within the window, by kind. Their bytes are without headers.
+    pub sent: Vec<(&'static str, Traffic)>,
+    /// For each write, the time from its acknowledgement until the start of the last read that missed it, ascending. Only
+    /// [`Measures::Traffic`](crate::run::Measures::Traffic) fills it.
+    pub staleness: Vec<Span>,
     /// The busiest link between servers, disk and processor of a server, as far as the scenario limits them.
     pub loads: Vec<ResourceLoad>,
 }
@@ -81,7 +87,7 @@ impl Performance {
     pub(crate) fn new(
         setup: &Setup,
         headers: Headers<'_>,
-        (readings, has_writes): (Readings, bool),
+        readings: Readings,
         (origin, ended): (Time, Time),
     ) -> Performance {
         let operations = headers.map(|it| TimedOperation {
@@ -102,8 +108,10 @@ impl Performance {
             server_messages: after.messages.saturating_sub(before.messages),
             flushes: after.flushes.saturating_sub(before.flushes),
             server_bytes: link_bytes.iter().sum(),
+            sent: sent(setup, &readings.work),
+            staleness: Vec::new(),
             loads: loads(setup, &link_bytes, &readings.work),
-            writes: has_writes.then_some(readings.writes),
+            writes: readings.follows_writes.then_some(readings.writes),
         }
     }
 
@@ -224,6 +232,15 @@ impl Performance {
         Some(ascending(writes.map(|it| self.lag(it))))
     }
 
+    /// Time from an instant until every replica has the writes that were acknowledged before it; none if one still lacks some at the
+    /// end of the run.
+    pub fn catch_up(&self, from: Time) -> Option<Span> {
+        let writes = self.followed().into_iter().flatten();
+        let mut missed = writes.filter(|it| it.acked < from);
+        let last = missed.try_fold(from, |last, it| Some(last.max(it.spread?)))?;
+        Some(last.since(from))
+    }
+
     /// Bytes between servers for each replicated write; none if no write was replicated.
     pub fn bytes_per_replicated_write(&self) -> Option<f64> {
         let replicated = self.replicated().filter(|count| *count > 0)?;
@@ -231,7 +248,7 @@ impl Performance {
     }
 }
 
-fn ascending(spans: impl Iterator<Item = Span>) -> Vec<Span> {
+pub(crate) fn ascending(spans: impl Iterator<Item = Span>) -> Vec<Span> {
     let mut spans: Vec<Span> = spans.collect();
     spans.sort_unstable();
     spans
@@ -241,6 +258,17 @@ fn ascending(spans: impl Iterator<Item = Span>) -> Vec<Span> {
 fn growth(before: &[u64], after: &[u64]) -> Vec<u64> {
     let before = before.iter().chain(std::iter::repeat(&0));
     after.iter().zip(before).map(|(a, b)| a - b).collect()
+}
+
+fn sent(setup: &Setup, [before, after]: &[Work; 2]) -> Vec<(&'static str, Traffic)> {
+    let growth = after.sent.iter().enumerate().map(|(kind, after)| {
+        let before = before.sent.get(kind).copied().unwrap_or_default();
+        Traffic {
+            messages: after.messages - before.messages,
+            bytes: after.bytes - before.bytes,
+        }
+    });
+    setup.messages.iter().copied().zip(growth).collect()
 }
 
 fn loads(setup: &Setup, link_bytes: &[u64], [before, after]: &[Work; 2]) -> Vec<ResourceLoad> {

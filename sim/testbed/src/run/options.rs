@@ -59,12 +59,13 @@ pub enum Measures {
     Performance,
     /// The history of client operations, as the text of a file: see [`export`](super::export).
     History,
-    /// Latencies and traffic of a run without invariants and recovery phase.
+    /// The performance of a run without invariants and recovery phase, with the staleness of its reads in place of the replication of
+    /// its writes.
     Traffic {
         /// End of the warm-up.
         from: Span,
     },
-    /// The performance of such a run. A panic, a livelock or a storm of messages ends the window early.
+    /// The performance of such a run, with replication. A panic, a livelock or a storm of messages ends the window early.
     Load {
         /// End of the warm-up.
         from: Span,

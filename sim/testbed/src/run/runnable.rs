@@ -5,7 +5,7 @@ use std::ops::Range;
 use netsplit::{Mode, NodeId, Span};
 
 use super::simulation::{self, AnyWorld, Begin, Running};
-use super::{Measured, Measures, Run, RunOptions, Simulation};
+use super::{Measures, Run, RunOptions, Simulation};
 use crate::faults::FaultSpec;
 use crate::performance::Performance;
 use crate::scenario::{Name, Scenario, ScenarioError, Setup, Source};
@@ -95,12 +95,6 @@ impl dyn Runnable + '_ {
 
     fn run_unjudged(&self, seed: u64, measures: Measures) -> Run {
         self.run_with(seed, RunOptions::on(Backend::Inline).measuring(measures))
-    }
-
-    /// Measures the traffic of a run on this thread, from an instant on.
-    pub fn measure(&self, seed: u64, from: Span) -> Measured {
-        let run = self.run_unjudged(seed, Measures::Traffic { from });
-        *run.measured.unwrap_or_default()
     }
 
     /// Measures the performance of a run on this thread, from an instant on; `None` if its processes run outside of the world's

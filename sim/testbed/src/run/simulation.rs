@@ -13,10 +13,11 @@ use netsplit::{Mode, Span, Time};
 
 use super::judge::check_run;
 use super::session::SharedSession;
-use super::{Measures, Progress, Run, RunOptions, Runnable, Stop, in_progress, measure};
+use super::{Measures, Progress, Run, RunOptions, Runnable, Stop, in_progress};
 use crate::journal::Listeners;
 use crate::panics;
 use crate::performance::{self, Performance};
+use crate::quality::staleness;
 use crate::scenario::{Scenario, Setup};
 use crate::world::World;
 use crate::world::director::Order;
@@ -227,11 +228,13 @@ impl<'a, M: Mode> Running<'a, M> {
         if let Measures::Traffic { .. } | Measures::Load { .. } = options.measures {
             world = world.without_checks();
         }
-        if let Measures::Traffic { from } = options.measures {
-            world.count_from(Time::ZERO + from);
-        }
         if let Some(from) = metered_from(scenario, options.measures) {
-            world.meter(Time::ZERO + from..Time::ZERO + scenario.length);
+            let follows_writes =
+                M::REPLICATION.is_some() && !matches!(options.measures, Measures::Traffic { .. });
+            world.meter(
+                Time::ZERO + from..Time::ZERO + scenario.length,
+                follows_writes,
+            );
         }
         Box::new(Running {
             scenario,
@@ -247,9 +250,9 @@ impl<'a, M: Mode> Running<'a, M> {
 /// Start of the window of the meter, if the run has one. Bounds on its performance need it, whatever else is measured.
 fn metered_from(setup: &Setup, measures: Measures) -> Option<Span> {
     match measures {
-        Measures::Load { from } => Some(from.min(setup.length)),
+        Measures::Traffic { from } | Measures::Load { from } => Some(from.min(setup.length)),
         Measures::Performance => Some(Span::ZERO),
-        Measures::History | Measures::Traffic { .. } => None,
+        Measures::History => None,
         _ => (!setup.expect.performance.is_empty()).then_some(Span::ZERO),
     }
 }
@@ -286,7 +289,6 @@ impl<'a, M: Mode> AnyWorld<'a> for Running<'a, M> {
         let (result, readings) = self.world.finish();
         let mut performance = readings.map(|readings| {
             let times = (result.origin, result.ended);
-            let readings = (readings, M::REPLICATION.is_some());
             Box::new(Performance::new(
                 scenario,
                 result.history.headers(),
@@ -308,7 +310,14 @@ impl<'a, M: Mode> AnyWorld<'a> for Running<'a, M> {
                 let own = session.and_then(|mut session| session.export(scenario, &result));
                 run.history = own.or_else(|| Some(scenario.export(&result.history, |_, _| None)));
             }
-            Measures::Traffic { from } => run.measured = Some(measure::of(scenario, &result, from)),
+            Measures::Traffic { from } => {
+                let (history, span) = (result.history.erased(), (Time::ZERO + from, result.ended));
+                let lags = staleness::lags(&scenario.checkers, history, &result.log, span);
+                if let Some(performance) = &mut performance {
+                    performance.staleness = performance::ascending(lags.into_iter());
+                }
+                run.performance = performance;
+            }
             Measures::Load { .. } => run.performance = performance,
             Measures::Nothing | Measures::Service | Measures::Performance => {
                 let delayed =

@@ -53,8 +53,6 @@ pub(crate) enum EnvEvent {
     WaitingSteps,
     /// A part of a fault begins or ends.
     FaultPart { fault: u32, part: u32, on: bool },
-    /// The warm-up ends: counters are reset.
-    WarmupEnd,
     /// The fault phase ends, and the recovery phase begins.
     RecoveryStart,
     /// Clients and replicas may have recovered.
@@ -204,7 +202,6 @@ pub(crate) struct RunStats {
     pub(crate) receivers: FxHasher,
     /// Traffic by kind of message.
     pub(crate) messages: Vec<Traffic>,
-    pub(crate) flushes: u64,
     pub(crate) delivered: u64,
     pub(crate) graceful_stops: GracefulStops,
     /// First stop of a process by itself, with no fault since its start.
@@ -310,7 +307,6 @@ impl<'a> Environment<'a> {
                 digest: FxHasher::default(),
                 receivers: FxHasher::default(),
                 messages: vec![Traffic::default(); kinds.0],
-                flushes: 0,
                 delivered: 0,
                 graceful_stops: GracefulStops::default(),
                 unprovoked_stop: None,
@@ -480,10 +476,6 @@ impl<'a> Environment<'a> {
             EnvEvent::WaitingSteps => self.begin_waiting_steps(nodes),
             EnvEvent::FaultPart { fault, part, on } => {
                 self.toggle_part(nodes, fault as usize, part as usize, on);
-            }
-            EnvEvent::WarmupEnd => {
-                self.stats.messages.fill(Traffic::default());
-                self.stats.flushes = 0;
             }
             EnvEvent::RecoveryStart if self.schedule.over => {}
             EnvEvent::RecoveryStart => self.recover(nodes),

@@ -261,15 +261,10 @@ impl<'a, M: Mode> World<'a, M> {
         self
     }
 
-    /// Resets the counters of messages and flushes at a time: the system warms up before it.
-    pub(crate) fn count_from(&mut self, at: Time) {
-        self.nodes.schedule(at, EnvEvent::WarmupEnd);
-    }
-
     /// Adds a meter with this window.
-    pub(crate) fn meter(&mut self, window: Range<Time>) {
+    pub(crate) fn meter(&mut self, window: Range<Time>, follows_writes: bool) {
         self.env.network.count_bytes(self.env.servers);
-        self.nodes.meter = Some(Box::new(Meter::new(Readings::new(window))));
+        self.nodes.meter = Some(Box::new(Meter::new(Readings::new(window, follows_writes))));
     }
 
     /// Takes steps up to a stop. The run is over after its recovery phase, or at the first violation.

@@ -64,8 +64,6 @@ pub struct RunFacts {
     pub messages: Vec<Traffic>,
     /// Number of messages of code written for madsim. Their kinds and sizes are unknown.
     pub guest_messages: u64,
-    /// Number of finished flushes.
-    pub flushes: u64,
     /// Number of simulation events: the cost of the run.
     pub events: u64,
     /// Number of delivered messages.
@@ -138,7 +136,6 @@ impl Environment<'_> {
             converged: self.clients.converged,
             messages: self.stats.messages,
             guest_messages,
-            flushes: self.stats.flushes,
             events: self.steps,
             delivered: self.stats.delivered,
             notes_under_faults,

@@ -78,19 +78,7 @@ impl Prober<'_> {
             return Ok(None);
         };
         let file = file.with(&["expect", "beyond_fault_model"], Some(true.into()));
-        let (run, end) = (
-            self.run_document(file, (rate, self.clients_for(rate)), Span::ZERO)?,
-            Time::ZERO + end,
-        );
-        let missed = run
-            .followed()
-            .into_iter()
-            .flatten()
-            .filter(|it| it.acked < end);
-        let last = missed
-            .map(|it| it.spread.unwrap_or(Time::NEVER))
-            .max()
-            .filter(|it| *it > end);
-        Ok(last.map(|it| (it < Time::NEVER).then(|| it.since(end))))
+        let run = self.run_document(file, (rate, self.clients_for(rate)), Span::ZERO)?;
+        Ok(Some(run.catch_up(Time::ZERO + end)).filter(|time| *time != Some(Span::ZERO)))
     }
 }

@@ -12,6 +12,7 @@ use toml::{Table, Value};
 
 use super::rates::{mean_latency, seconds, smooth_rate, span, success};
 use super::{End, IGNORED_KEYS, Limit, Query};
+use crate::bench::metric;
 use crate::figures::{Figure, Figures};
 
 /// Limits of a scenario file.
@@ -458,19 +459,10 @@ impl<'a> Prober<'a> {
         let source = Source::new(self.path, document.write(""));
         let scenario = modes::read(self.modes, &source)
             .map_err(|error| error.within("the scenario as the search for its rate runs it"))?;
-        let refusal = |message| ScenarioError::new(&source, None, message);
-        scenario
-            .setup()
-            .missing
-            .clone()
-            .map_or(Ok(()), |it| Err(refusal(it)))?;
-        let measured = scenario.performance(self.query.seed, from);
-        measured.ok_or_else(|| {
-            refusal(format!(
-                "{} runs outside of the simulated processors, so it has no performance",
-                scenario.mode()
-            ))
-        })
+        if let Some(missing) = &scenario.setup().missing {
+            return Err(ScenarioError::new(&source, None, missing.clone()));
+        }
+        metric::run(&*scenario, self.query.seed, from)
     }
 
     /// Figures of a run, without a judgement.

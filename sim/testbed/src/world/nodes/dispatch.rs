@@ -139,7 +139,6 @@ impl<M: Mode> Nodes<'_, M> {
             env.trace_flush(slot, node.disk.unflushed());
         }
         env.add_to_digest(digest_tag::FLUSH, slot as u32, flush_id.0 as u32);
-        env.stats.flushes += 1;
         env.machines[slot].ended_flushes += 1;
         self.start_flush(env, slot);
         self.dispatch(env, slot, Input::Flushed(flush_id));

@@ -13,7 +13,7 @@ use netsplit::{Cluster, FlushId, Mode, NodeId, OpId, Span, Time};
 
 use super::Nodes;
 use super::cluster_view::View;
-use crate::world::environment::Environment;
+use crate::world::environment::{Environment, Traffic};
 
 /// Binary digits to which a lag is exact, and the same while more than [`LONG_BACKLOG`] writes wait.
 const DIGITS: u32 = 6;
@@ -44,6 +44,8 @@ pub(crate) struct Work {
     /// Messages between servers, and flushes.
     pub(crate) messages: u64,
     pub(crate) flushes: u64,
+    /// What all nodes have sent, by kind of message.
+    pub(crate) sent: Vec<Traffic>,
     /// Bytes that each server has flushed, if disks have a bandwidth.
     pub(crate) disk_bytes: Vec<u64>,
     /// Processor time of each server.
@@ -55,6 +57,8 @@ pub(crate) struct Work {
 pub(crate) struct Readings {
     /// Time in which figures count. Writes that are acknowledged later are not followed.
     pub(crate) window: Range<Time>,
+    /// Whether it follows writes to their replicas. With a long backlog that costs several times as much as the run.
+    pub(crate) follows_writes: bool,
     /// Writes in the order of their acknowledgement.
     pub(crate) writes: Vec<AckedWrite>,
     /// Work at the start and at the end of the window, or at the end of the run if that is earlier.
@@ -62,9 +66,10 @@ pub(crate) struct Readings {
 }
 
 impl Readings {
-    pub(crate) fn new(window: Range<Time>) -> Readings {
+    pub(crate) fn new(window: Range<Time>, follows_writes: bool) -> Readings {
         Readings {
             window,
+            follows_writes,
             writes: Vec::new(),
             work: Default::default(),
         }
@@ -81,6 +86,7 @@ impl Readings {
                     link_bytes: env.network.bytes_between_servers(),
                     messages: env.network.messages_between_servers,
                     flushes: servers().map(|it| it.ended_flushes).sum(),
+                    sent: env.stats.messages.clone(),
                     disk_bytes: servers().map(|it| it.flushed_bytes).collect(),
                     cpu_time: servers().map(|it| it.cpu.worked).collect(),
                 };
@@ -146,7 +152,8 @@ impl<M: Mode> Nodes<'_, M> {
     ) -> Option<()> {
         let (track, operation) = (M::REPLICATION?, self.history.get(op)?);
         let meter = self.meter.as_mut();
-        let meter = meter.filter(|it| env.now < it.readings.window.end)?;
+        let meter =
+            meter.filter(|it| it.readings.follows_writes && env.now < it.readings.window.end)?;
         let view = View {
             scenario: self.scenario,
             nodes: &self.all,
@@ -180,7 +187,7 @@ impl<M: Mode> Nodes<'_, M> {
             return;
         };
         let tests_all = readings.read_work(env, next) || next == Time::NEVER;
-        if const { M::REPLICATION.is_none() } {
+        if const { M::REPLICATION.is_none() } || !readings.follows_writes {
             return;
         }
         let age = tested_age(env.now, next, waiting.len());

@@ -2,14 +2,11 @@
 
 use netsplit::{Span, Time};
 use netsplit_testbed::performance::Performance;
+use netsplit_testbed::run::Runnable;
 use netsplit_testbed::scenario::ScenarioError;
 
-use super::question::Setting;
-use super::subject::{Subject, Workload};
+use super::micros;
 use crate::bench::Figures;
-
-/// Ending of the name of the case.
-pub const NAME: &str = "partition";
 
 /// Names of figures. Each is the median of the runs. A time is missing if its run has ended first.
 pub const ACKNOWLEDGED: &str = "acknowledged in the partition";
@@ -18,33 +15,24 @@ pub const BACKLOG: &str = "backlog at its end";
 /// Name of the figure for the writes that never reach every replica.
 pub const REMAINING: &str = "never replicated";
 
-/// Seconds under load before the partition, of the partition, and after it.
-const BEFORE: u64 = 4;
-const CUT: u64 = 10;
-const AFTER: u64 = 40;
+/// Time under load before the partition, of the partition, and after it.
+pub(in crate::bench) const BEFORE: Span = Span::secs(4);
+pub(in crate::bench) const CUT: Span = Span::secs(10);
+pub(in crate::bench) const AFTER: Span = Span::secs(40);
 const SEEDS: u64 = 5;
 
 /// Instants of the chart, as milliseconds from the start of the partition and names of their figures.
 pub fn samples() -> impl Iterator<Item = (u64, String)> {
-    let instants = (0..=(CUT + AFTER) * 1_000).step_by(500);
+    let instants = (0..=micros(CUT + AFTER) / 1_000).step_by(500);
     instants.map(|millis| (millis, format!("backlog at {millis:05} ms")))
 }
 
-pub(super) fn measure(subject: &Subject<'_>) -> Result<Figures, ScenarioError> {
-    let at = subject.warm_up() + Span::secs(BEFORE);
-    let fault = format!(
-        "[[fault]]\nat = \"{at}\"\nfor = \"{CUT}s\"\npartition = [\"{}\", \"others\"]\n",
-        subject.mode.load().master
-    );
-    let load = Workload {
-        clients: 30,
-        per_second: 100,
-        length: Span::secs(BEFORE + CUT + AFTER),
-    };
-    let source = subject.source(&Setting::base(subject), &load, &fault);
-    let runs = (0..SEEDS).map(|seed| super::run(subject, &source, seed));
+/// Figures of the scenario; none if its mode does not tell when a write has reached every replica.
+pub(super) fn measure(scenario: &dyn Runnable, warm_up: Span) -> Result<Figures, ScenarioError> {
+    let runs = (0..SEEDS).map(|seed| super::run(scenario, seed, warm_up));
     let runs = runs.collect::<Result<Vec<Performance>, _>>()?;
-    let (start, end) = (Time::ZERO + at, Time::ZERO + at + Span::secs(CUT));
+    let start = Time::ZERO + warm_up + BEFORE;
+    let end = start + CUT;
     let ascending = |of: &dyn Fn(&Performance) -> Option<u64>| {
         let mut values: Vec<Option<u64>> = runs.iter().map(of).collect();
         values.sort_by_key(|value| value.unwrap_or(u64::MAX));
@@ -70,11 +58,7 @@ pub(super) fn measure(subject: &Subject<'_>) -> Result<Figures, ScenarioError> {
         Some(missed.filter(|write| write.spread.is_none()).count() as u64)
     });
     note(REMAINING, remaining);
-    let times = ascending(&|run| {
-        let mut missed = run.writes.as_ref()?.iter().filter(|it| it.acked < end);
-        let last = missed.try_fold(end, |last, write| Some(last.max(write.spread?)))?;
-        Some(last.since(end).as_nanos() / 1_000)
-    });
+    let times = ascending(&|run| run.writes.as_ref().and(run.catch_up(end)).map(micros));
     note("catch-up median us", times[runs.len() / 2]);
     note("catch-up longest us", times[runs.len() - 1]);
     Ok(figures)
