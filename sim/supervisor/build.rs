@@ -2,7 +2,8 @@
 
 fn main() {
     let has = |name: &str, value: &str| std::env::var_os(name).is_some_and(|found| found == value);
-    println!("cargo::rerun-if-changed=build.rs");
+    // It reads no file. A path would be wrong for `sim/tests/units`, which has this script too.
+    println!("cargo::rerun-if-env-changed=TARGET");
     println!("cargo::rustc-check-cfg=cfg(supervised)");
     let fits = has("CARGO_CFG_TARGET_OS", "linux")
         && has("CARGO_CFG_TARGET_ARCH", "x86_64")

@@ -435,12 +435,12 @@ pub(crate) fn run_line(folder: &Path, line: &str) -> (Option<i32>, String, Strin
 #[test]
 fn sweep_artifacts_keep_their_name_unless_it_holds_another_scenario() {
     let folder = tempfile::tempdir().expect("a folder");
-    let sweep = "sweep caspaxos --bug reads_locally --seeds 15..16 --artifacts .";
+    let sweep = "sweep caspaxos --bug reads_locally --seeds 3..4 --artifacts .";
     for (taken, infix) in ["", "-reads_locally", "-reads_locally-2"]
         .iter()
         .enumerate()
     {
-        let name = format!("caspaxos-15{infix}-seed-15");
+        let name = format!("caspaxos-3{infix}-seed-3");
         for _ in 0..2 {
             let (_, text, _) = run_line(folder.path(), sweep);
             assert_eq!(text.contains(&name), taken > 0, "{text}");

@@ -236,10 +236,10 @@ fn sweep_needs_a_seed_for_each_guarantee() {
 }
 
 #[test]
-fn first_sixteen_seeds_test_every_guarantee_of_a_mode() {
+fn plain_scenario_tests_every_guarantee_of_a_mode() {
     let modes = "caspaxos raft ravel session_data sibling_quorum sticky_session zone_sync";
     for mode in modes.split(' ') {
-        let (code, text) = command("", &format!("sweep {mode} --seeds 0..16"));
+        let (code, text) = command("", &format!("sweep {mode} --seeds 15..16"));
         assert_eq!(code, Some(0), "{mode}: {text}");
     }
 }

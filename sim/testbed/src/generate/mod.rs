@@ -253,7 +253,7 @@ fn candidate(generator: &ScenarioGenerator, attempt: u32) -> Result<Plan, Scenar
         ..Shape::default()
     };
     if is_plain(seed) {
-        shape = Shape::plain();
+        shape = Shape::plain(mode);
     }
     shape.choose_motifs(generator);
     let mut outline = outline_of(shape);

@@ -52,10 +52,11 @@ pub(super) struct Shape {
 }
 
 impl Shape {
-    pub(super) fn plain() -> Shape {
+    pub(super) fn plain(mode: &ModeInfo) -> Shape {
+        let mut operations = mode.operations.iter();
         Shape {
             scale: Scale::Plain,
-            omits_admin: true,
+            omits_admin: operations.any(|operation| operation.does != OpKind::Admin),
             omits_packet_faults: true,
             ..Shape::default()
         }
