@@ -91,15 +91,13 @@ fn fit_starts(document: &mut Document, settings: &Table) {
     };
     for list in ["fault", "step", "load"] {
         let entries = document.0.get_mut(list).and_then(Value::as_array_mut);
-        for at in entries
-            .into_iter()
-            .flatten()
-            .filter_map(|entry| entry.get_mut("at"))
-        {
-            if let Some(range) = at.as_str().and_then(|text| text.parse::<SpanRange>().ok()) {
-                *at = SpanRange::new(fitted(range.min), fitted(range.max))
-                    .to_string()
-                    .into();
+        let entries = entries.into_iter().flatten();
+        for (key, time) in entries.filter_map(Value::as_table_mut).flatten() {
+            // Phases of load must not overlap, so they get shorter too.
+            let moves = key == "at" || key == "for" && list == "load";
+            let range = time.as_str().and_then(|text| text.parse().ok());
+            if let Some(SpanRange { min, max }) = range.filter(|_| moves) {
+                *time = SpanRange::new(fitted(min), fitted(max)).to_string().into();
             }
         }
     }

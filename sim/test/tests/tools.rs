@@ -38,7 +38,18 @@ fn saved_failure_is_explained() {
         false,
         &["replicas_agree"],
     );
-    expect(&folder, ("replay --trace", true), true, &["FAULT"]);
+    expect(&folder, ("replay --trace", false), false, &["loses"]);
+    // A fix changes the course of the run. If the queue is then empty at the time of its fault, the run is unknown.
+    let saved = "netsplit-regressions/failures/failures.failing.lost_update";
+    for entry in fs::read_dir(folder.path().join(saved)).unwrap() {
+        let path = entry.unwrap().path();
+        let text = fs::read_to_string(&path).unwrap();
+        if path.extension().unwrap() == "toml" && !text.contains("all_faults") {
+            fs::write(&path, text + "[expect]\nall_faults = false\n").unwrap();
+        }
+    }
+    let end = ["the fault phase is over"];
+    expect(&folder, ("replay --trace", true), true, &end);
     expect(
         &folder,
         ("run --check-determinism", true),
