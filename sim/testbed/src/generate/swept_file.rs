@@ -458,8 +458,10 @@ mod tests {
     fn scenarios_have_every_shape_and_motif_that_fits() {
         let all = scenarios_of(3, &survivable(&mode()), 200);
         let parts = BTreeSet::from_iter(all.into_iter().flat_map(|(_, parts)| parts));
-        let motifs = "aimed strikes, blackout, damaged server takes over, dense faults, handover, lasting one-way partition, late links and a pause, random faults, \
-            restart in a silence, second power loss, two faults on one target";
+        let motifs = "aimed strikes, background noise, blackout, crashes during flushes, damaged server takes over, dense faults, handover, \
+            instant restarts, isolation with late copies, last power loss, lasting one-way partition, late links and a pause, lost caches, \
+            messages from before a restart, random faults, restart in a silence, second power loss, server delays, successive leaders, \
+            two faults on one target";
         let expected = motifs.split(", ").map(|it| format!("motif {it}"));
         let shapes = ["crowd", "hot key", "quiet moments", "usual"].map(|it| format!("shape {it}"));
         assert_eq!(parts, BTreeSet::from_iter(expected.chain(shapes)));
