@@ -45,6 +45,7 @@ pub struct CustomGuarantee<P: Protocol> {
     check: Arc<Check<P>>,
     is_eventual: bool,
     is_essential: bool,
+    compares_replicas: bool,
     controls: &'static [NegativeControl],
     read_at: Option<Arc<ReadAt<P>>>,
     closing_reads: Option<Arc<ClosingReads<P>>>,
@@ -67,6 +68,7 @@ impl<P: Protocol> CustomGuarantee<P> {
             check: Arc::new(check),
             is_eventual: false,
             is_essential: false,
+            compares_replicas: false,
             controls: &[],
             read_at: None,
             closing_reads: None,
@@ -124,6 +126,22 @@ impl<P: Protocol> CustomGuarantee<P> {
     ) -> CustomGuarantee<P> {
         self.read_at = Some(Arc::new(read_at));
         self
+    }
+
+    /// Makes [`Mode::final_reads_delay`](crate::Mode::final_reads_delay) the bound within which the replicas must converge.
+    ///
+    /// Whenever that time has passed since the last fault and the last write, the run makes the
+    /// [final reads](CustomGuarantee::with_final_reads) of each key that was written. They form a [comparison](ClientOperation::comparison).
+    /// The mode needs [`Mode::observed_value`](crate::Mode::observed_value).
+    #[must_use]
+    pub fn comparing_replicas(mut self) -> CustomGuarantee<P> {
+        self.compares_replicas = true;
+        self
+    }
+
+    /// Whether it is [`CustomGuarantee::comparing_replicas`].
+    pub fn compares_replicas(&self) -> bool {
+        self.compares_replicas
     }
 
     /// Adds reads that depend on the run, such as those of the keys that it has written. They follow all other final reads.
@@ -264,6 +282,9 @@ pub struct ClientOperation<'a, P: Protocol> {
     pub is_final_read: bool,
     /// Whether it is in the last round of [closing reads](CustomGuarantee::with_closing_reads) of a complete history.
     pub is_closing_read: bool,
+    /// The number of its [comparison](CustomGuarantee::comparing_replicas), if it is a read for which the replicas have had the whole
+    /// time to converge. No fault and no write lies between the reads of one comparison.
+    pub comparison: Option<u32>,
 }
 
 impl<'a, P: Protocol> ClientOperation<'a, P> {
@@ -278,6 +299,7 @@ impl<'a, P: Protocol> ClientOperation<'a, P> {
             ended: None,
             is_final_read: false,
             is_closing_read: false,
+            comparison: None,
         }
     }
 

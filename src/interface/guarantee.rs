@@ -60,6 +60,18 @@ pub enum Guarantee<P: Protocol> {
         /// snapshots included.
         settles: Span,
     },
+    /// Last write wins, for a store without revisions. The order in which each server shows and acknowledges the values of a key says
+    /// which are newer. No server goes back in that order, and when the replicas have converged, none lacks an acknowledged write.
+    ///
+    /// The checker needs [`kv::KvCall::server`]. It finds a lost write only in the reads of a guarantee that
+    /// [compares the replicas](crate::CustomGuarantee::comparing_replicas).
+    #[doc(alias = "last_write_wins")]
+    LastWriteWins {
+        /// View of an operation.
+        view: View<P>,
+        /// Whether an acknowledged write must survive a crash of its server.
+        durable_writes: bool,
+    },
     /// A read at any server sees the writes that were acknowledged a bounded time before it, while no fault is active. The server
     /// that acknowledged a write must return it at once.
     ///
@@ -403,7 +415,7 @@ impl<P: Protocol> Guarantee<P> {
             Guarantee::Durable(_) => "durable",
             Guarantee::Genuine(_) => "no_phantom_reads",
             Guarantee::Monotonic(_) => "monotonic",
-            Guarantee::NewestWins { .. } => "last_write_wins",
+            Guarantee::NewestWins { .. } | Guarantee::LastWriteWins { .. } => "last_write_wins",
             Guarantee::ReadYourWrites { .. } => "read_your_writes",
             Guarantee::SessionOrder { .. } => "session_guarantees",
             Guarantee::Expires(_) => "ttl",
@@ -435,6 +447,9 @@ impl<P: Protocol> Guarantee<P> {
             }
             Guarantee::NewestWins { .. } => {
                 "of the acknowledged writes of a key, the newest is the final value at every server, unless crashes lose it"
+            }
+            Guarantee::LastWriteWins { .. } => {
+                "no server goes back to an older value of a key, and the replicas converge on one that no acknowledged write is newer than"
             }
             Guarantee::ReadYourWrites { .. } => {
                 "while no fault is active, a read at any server sees the writes that were acknowledged a bounded time before it"

@@ -84,6 +84,7 @@ impl<'a> AnyHistory<'a> {
                 ClientOperation::new(header.op, header.client, request, position(header.invoked));
             operation.is_final_read = self.is_final_read(header.op);
             operation.is_closing_read = is_complete && self.is_closing_read(header.op);
+            operation.comparison = self.comparison_of(header.op);
             if let Some((moment, _)) = header.ended {
                 operation.ended = Some(position(moment));
             }

@@ -140,6 +140,7 @@ fn checker_of<P: Protocol>(guarantee: &Guarantee<P>) -> Box<dyn Checker> {
         Guarantee::SessionOrder { view, strong } =>
             Box::new(session_guarantees::SessionOrder { view: AnyView::new(view), strong: AnyView::new(strong) }),
         Guarantee::NewestWins { view, settles } => Box::new(last_write_wins::LastWriteWins { view: AnyView::new(view), settles }),
+        Guarantee::LastWriteWins { view, .. } => Box::new(no_phantom_reads::NoPhantomReads(AnyView::new(view))),
         Guarantee::ReadYourWrites { view, direct, through, recovery } =>
             bounded(AnyView::new(view), read_your_writes::Bounds { direct, through, recovery }),
         Guarantee::Limited { view, rate, burst, lag, recovery } =>

@@ -6,7 +6,7 @@ pub(crate) mod checker_histories;
 pub(crate) mod kv_calls;
 mod view;
 
-use netsplit::{NodeId, OpId, Outcome, Protocol, Span, Time};
+use netsplit::{NodeId, OpId, Outcome, Protocol, SortedMap, Span, Time};
 
 pub use self::view::{AnyView, Exchange, Payload, Selection};
 
@@ -118,6 +118,7 @@ pub struct AnyHistory<'a> {
     length: u64,
     first_final_read: Option<OpId>,
     first_closing_read: Option<OpId>,
+    comparisons: &'a SortedMap<OpId, u32>,
 }
 
 impl<'a> AnyHistory<'a> {
@@ -172,6 +173,11 @@ impl<'a> AnyHistory<'a> {
         self.first_closing_read.is_some_and(|first| op.0 >= first.0)
     }
 
+    /// The [comparison](netsplit::ClientOperation::comparison) that a read belongs to.
+    pub(crate) fn comparison_of(self, op: OpId) -> Option<u32> {
+        self.comparisons.get(&op).copied()
+    }
+
     /// The times of all moments, by their order.
     pub(crate) fn moments(self) -> Vec<Time> {
         let mut times = vec![Time::ZERO; self.length as usize];
@@ -215,6 +221,8 @@ pub struct History<P: Protocol> {
     first_final_read: Option<OpId>,
     /// The same for the last round of closing reads.
     first_closing_read: Option<OpId>,
+    /// The reads for which the replicas have had the time to converge, each with the number of its comparison.
+    comparisons: SortedMap<OpId, u32>,
 }
 
 impl<P: Protocol> Default for History<P> {
@@ -224,6 +232,7 @@ impl<P: Protocol> Default for History<P> {
             moments: 0,
             first_final_read: None,
             first_closing_read: None,
+            comparisons: SortedMap::new(),
         }
     }
 }
@@ -278,6 +287,11 @@ impl<P: Protocol> History<P> {
         self.first_final_read.get_or_insert(op);
     }
 
+    /// Records that a read belongs to the [comparison](netsplit::ClientOperation::comparison) with this number.
+    pub fn mark_compared(&mut self, op: OpId, comparison: u32) {
+        self.comparisons.insert(op, comparison);
+    }
+
     /// Records that the run goes on behind the reads that were marked.
     pub fn unmark_final_reads(&mut self) {
         self.first_final_read = None;
@@ -295,6 +309,7 @@ impl<P: Protocol> History<P> {
             length: self.moments,
             first_final_read: self.first_final_read,
             first_closing_read: self.first_closing_read,
+            comparisons: &self.comparisons,
         }
     }
 
