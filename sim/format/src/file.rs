@@ -242,6 +242,10 @@ pub struct WorkloadFile {
     #[serde(default = "ten_keys")]
     #[schemars(with = "Option<Count>")]
     pub keys: Spanned<u32>,
+    /// Each key gets at most so many writes of a value, and one `delete`, so that no later write hides what has become of them. Keys come
+    /// into use one after the other, and are used again when none is left. Default: each operation takes a random key.
+    #[schemars(with = "Option<Count>")]
+    pub puts_per_key: Option<Spanned<u32>>,
     /// Weight of each operation: see `netsplit list MODE`.
     #[schemars(with = "Mix")]
     pub mix: Spanned<BTreeMap<Spanned<String>, u32>>,
@@ -266,6 +270,7 @@ impl WorkloadFile {
             readers: 0,
             rate: Spanned::new(0..0, String::new()),
             keys: Spanned::new(0..0, 0),
+            puts_per_key: None,
             mix: Spanned::new(0..0, BTreeMap::new()),
             value: None,
             other_values: Vec::new(),

@@ -58,6 +58,9 @@ pub struct SeedResult {
     /// The same while a majority was healthy and connected, if the scenario bounds that.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub majority_outage_ms: Option<u64>,
+    /// The longest time that the replicas took to agree after a fault or a write, in milliseconds, if the scenario bounds that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub convergence_ms: Option<u64>,
     /// The shape of its workload and the motifs of its faults.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub parts: Vec<String>,
@@ -121,6 +124,7 @@ impl SeedResult {
             stopped_early: false,
             outage_ms: 0,
             majority_outage_ms: None,
+            convergence_ms: None,
             parts: Vec::new(),
             goals: Vec::new(),
             tested: None,
@@ -224,6 +228,7 @@ impl SeedResult {
             majority_outage_ms: run
                 .majority_outage
                 .map(|it| it.lasted.as_nanos() / 1_000_000),
+            convergence_ms: (run.agreed_after).map(|it| it.as_nanos().div_ceil(1_000_000)),
             parts,
             properties: run.tested.properties,
             goals: run.goals,

@@ -335,10 +335,6 @@ impl AnyMode for TestMode {
             return system.read(&source);
         }
         let mut scenario = Scenario::<Async<Planned>>::read_with(&source, &self.vocabulary())?;
-        scenario.setup.contract.converges_within = self
-            .plan
-            .convergence
-            .map(|it| Span::millis(it.as_millis() as u64));
         scenario.request = Some(TestRun::request);
         scenario.role = Some(AsyncProcess::reported_role);
         let limits = Limits {

@@ -123,6 +123,8 @@ pub struct Run {
     pub history: Option<String>,
     /// Time from the end of the fault phase until the system had recovered.
     pub converged: Option<Span>,
+    /// The longest time that the replicas have taken to agree after a fault or a write, if the scenario bounds that.
+    pub agreed_after: Option<Span>,
     /// Messages sent.
     pub messages: u64,
     /// Bytes of these messages, without headers.

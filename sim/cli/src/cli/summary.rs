@@ -22,14 +22,14 @@ const NAMED: usize = 10;
 
 /// The distribution of a length over seeds. Its size does not grow with them.
 #[derive(Default)]
-struct Outages {
+struct Lengths {
     /// Seeds by milliseconds, which are rounded to two digits.
     seeds: SortedMap<u64, u64>,
     /// The longest, with the first seed that has it.
     worst: (u64, Reverse<u64>),
 }
 
-impl Outages {
+impl Lengths {
     fn add(&mut self, seed: u64, millis: u64) {
         let digit = 10_u64.pow(millis.max(1).ilog10().saturating_sub(1));
         *self.seeds.entry(millis / digit * digit).or_default() += 1;
@@ -87,7 +87,9 @@ pub(super) struct SweepSummary {
     /// The scenarios with each shape and motif.
     parts: SortedMap<String, u64>,
     /// The longest outage of each seed, and the same with a majority.
-    outages: [Outages; 2],
+    outages: [Lengths; 2],
+    /// The longest time that the replicas of each seed took to agree.
+    convergence: Lengths,
     /// Whether the scenarios are those of a file, which can accept a gap.
     is_of_file: bool,
     /// A line for each control.
@@ -121,6 +123,9 @@ impl SweepSummary {
         swept
             .majority_outage_ms
             .inspect(|it| self.outages[1].add(swept.seed, *it));
+        swept
+            .convergence_ms
+            .inspect(|it| self.convergence.add(swept.seed, *it));
         self.properties.add(&swept.properties);
         self.event_pairs.merge(&swept.event_pairs);
         if let Some(tested) = &swept.tested {
@@ -301,7 +306,7 @@ impl SweepSummary {
         lines.join("\n") + "\n"
     }
 
-    /// Lines on the shapes and motifs that were run, on the events that never occurred, and on outages.
+    /// Lines on the shapes and motifs that were run, on the events that never occurred, on outages and on convergence.
     fn variety(&self) -> impl Iterator<Item = String> {
         let of_kind = |kind: &str| {
             let counts = self.parts.iter().filter_map(|(part, count)| {
@@ -316,12 +321,19 @@ impl SweepSummary {
                 .map(|it| format!("`{it}`")),
         )
         .join(", ");
+        let convergence = match self.convergence.words() {
+            none if none.is_empty() && !self.convergence.seeds.is_empty() => {
+                "they never differed at the first read".to_owned()
+            }
+            words => words,
+        };
         let lines = [
             ("shapes", of_kind("shape")),
             ("motifs", of_kind("motif")),
             ("events that never occurred under faults", absent),
             ("longest outage of a seed", self.outages[0].words()),
             ("the same with a healthy majority", self.outages[1].words()),
+            ("time until the replicas agreed", convergence),
         ];
         lines
             .into_iter()

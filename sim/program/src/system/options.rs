@@ -36,7 +36,7 @@ pub(crate) struct Options {
     pub(crate) bug: String,
     /// Time after the faults within which all servers are ready, and every client is served.
     pub(crate) recovery: Span,
-    /// Time from then to the final reads, for guarantees that allow stale reads.
+    /// Time after the last fault and the last write within which the replicas agree, for guarantees that allow stale reads.
     pub(crate) convergence: Span,
     /// What a power loss keeps for certain: with `posix` only what was synced, or with `ext4` all that this file system keeps.
     pub(crate) file_system: FileSystem,

@@ -15,7 +15,7 @@ use netsplit_testbed::scenario::document::Document;
 use netsplit_testbed::scenario::{Name, Scenario, ScenarioError, Setup};
 use netsplit_testbed::world::director::Orders;
 use netsplit_testbed::world::{RECOVERS, RunResult};
-use netsplit_workloads::calls::{Choice, REPLICAS_AGREE};
+use netsplit_workloads::calls::Choice;
 use netsplit_workloads::find_generated;
 use rustc_hash::FxBuildHasher;
 
@@ -194,9 +194,6 @@ impl SystemScenario {
         if scenario.waits_for_setup && system.is_driven {
             let help = "leave it out: the clients of a Rust test wait for the servers themselves";
             return Err(invalid(source, &["times_from"], help));
-        }
-        if system.is_driven && system.options.guarantees().contains(&REPLICAS_AGREE) {
-            scenario.setup.contract.converges_within = Some(system.options.convergence);
         }
         if file::place(written, &["options", "survives"]).is_some() && !system.is_driven {
             scenario.survives = system

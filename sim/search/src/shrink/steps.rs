@@ -264,7 +264,8 @@ const NEEDED: [&str; 9] = [
 ];
 
 /// Keys within those that may be removed all the same.
-const OPTIONAL: [[&str; 2]; 4] = [
+const OPTIONAL: [[&str; 2]; 5] = [
+    ["workload", "puts_per_key"],
     ["workload", "value"],
     ["workload", "other_values"],
     ["workload", "equal_values"],

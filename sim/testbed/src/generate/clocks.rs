@@ -6,7 +6,9 @@
 use netsplit::Span;
 use netsplit_format::document::Document;
 
-use super::plan::text;
+use super::plan::{FaultEffect, text};
+use super::stage::Stage;
+use crate::faults::target::Target;
 use crate::random::rng::Rng;
 use crate::scenario::Setup;
 use crate::setup::resources::{ClockSetup, MAX_DRIFT_PPM};
@@ -62,6 +64,16 @@ pub(super) fn fit(drawn: ClockSetup, seed: u64, setup: &Setup, quiet_end: Span) 
 pub(super) fn margin(setup: &Setup) -> Option<Span> {
     let limit = setup.contract.fault_model.clocks_apart?;
     Some(limit - limit / 6 - setup.clock.offset * 2)
+}
+
+/// A step of a server's clock, forward or back, that no other step overlaps.
+pub(super) fn step(stage: &mut Stage, server: &Target) -> FaultEffect {
+    let most = margin(stage.setup).unwrap_or(Span::secs(60));
+    let by = stage.rng.span(Span::millis(200), most);
+    let by = format!("{}{by}", stage.rng.one(&["", "-"]));
+    FaultEffect::of("step_clock")
+        .with("on", server)
+        .with("by", by)
 }
 
 /// Sets the table `[clock]`.

@@ -55,6 +55,10 @@ pub(super) enum LoadShape {
     Quiet,
     /// Many writers on the keys of a swept file, which ask in bursts. Races within one server need no fault, but operations that overlap.
     Crowd,
+    /// Each key is put once and deleted once at most. Only [episodes](super::lasting_load) have it.
+    WrittenOnce,
+    /// The same with a few puts, so that writes conflict.
+    FewWrites,
 }
 
 impl LoadShape {
@@ -82,12 +86,16 @@ impl LoadShape {
             LoadShape::HotKey => "hot key",
             LoadShape::Quiet => "quiet moments",
             LoadShape::Crowd => "crowd",
+            LoadShape::WrittenOnce => "keys written once",
+            LoadShape::FewWrites => "keys written a few times",
         }
     }
 
     pub(super) fn apply(self, load: Load, servers: u32) -> Load {
         match self {
-            LoadShape::Usual | LoadShape::Quiet => load,
+            LoadShape::Usual | LoadShape::Quiet | LoadShape::WrittenOnce | LoadShape::FewWrites => {
+                load
+            }
             LoadShape::Readers => {
                 let readers = servers.min(5);
                 Load {
@@ -138,6 +146,7 @@ impl LoadShape {
             at: cycle * turn + beat,
             lasts: cycle - beat,
             rate: format!("{rate}/min"),
+            mix: None,
         };
         (0..count).map(phase).collect()
     }

@@ -15,6 +15,8 @@
 //! Packet faults under `[network]` never end, and suspend the checks of a membership protocol that does not tolerate them. Such a
 //! mode gets them only in one scenario of four, and only if it has clients, whose guarantees they test.
 //!
+//! A system whose replicas converge has `episodes` and a `lasting_load` in most scenarios.
+//!
 //! Programs bring their system in a `swept_file`, and name the faults that they survive (`survives`). They get their faults from the same
 //! function as every mode, `Draft::add_faults`.
 //!
@@ -25,8 +27,10 @@ mod bandwidth;
 mod black_box;
 mod clocks;
 mod edges;
+mod episodes;
 mod fault_kinds;
 mod hot_key;
+mod lasting_load;
 mod load_shape;
 mod motifs;
 mod option_lines;
@@ -64,7 +68,7 @@ pub use self::swept_file::SHARED_STARTS;
 use self::swept_file::SweptFile;
 use crate::faults::link_rule::PacketFaults;
 use crate::random::rng::Rng;
-use crate::scenario::{ModeInfo, ScenarioError, Source};
+use crate::scenario::{ModeInfo, ScenarioError, Setup, Source};
 
 /// Number of scenarios that a mode may refuse for a seed.
 const ATTEMPTS: u32 = 50;
@@ -242,8 +246,11 @@ fn check_constants(mode: &ModeInfo) -> Result<(), ScenarioError> {
     fault_kinds::check_names(mode)
 }
 
-/// Plan of one attempt. The mode may still refuse its faults.
-fn candidate(generator: &ScenarioGenerator, attempt: u32) -> Result<Plan, ScenarioError> {
+/// The scenario of one attempt without its faults, and the same as its mode has read it.
+fn outline(
+    generator: &ScenarioGenerator,
+    attempt: u32,
+) -> Result<(Shape, Outline, Setup), ScenarioError> {
     let (mode, seed) = (&generator.mode, generator.seed);
     let outline_of = |shape| Outline::new(generator, attempt, shape);
     let mut shape = Shape {
@@ -264,6 +271,11 @@ fn candidate(generator: &ScenarioGenerator, attempt: u32) -> Result<Plan, Scenar
     if setup.workload.clients == 0 {
         (shape.has_hot_key, shape.load) = Default::default();
     }
+    if episodes::is_chosen(&setup, seed) {
+        shape = Shape::of_episodes(&generator.pace);
+        outline = outline_of(shape);
+        setup = mode.read(&outline.plan.print())?;
+    }
     if suspends_membership && (setup.workload.clients == 0 || !seed.is_multiple_of(4)) {
         shape.omits_packet_faults = true;
         outline = outline_of(shape);
@@ -283,9 +295,17 @@ fn candidate(generator: &ScenarioGenerator, attempt: u32) -> Result<Plan, Scenar
             (shape, outline, setup) = (plain, other, read);
         }
     }
+    Ok((shape, outline, setup))
+}
+
+/// Plan of one attempt. The mode may still refuse its faults.
+fn candidate(generator: &ScenarioGenerator, attempt: u32) -> Result<Plan, ScenarioError> {
+    let (mode, seed) = (&generator.mode, generator.seed);
+    let outline_of = |shape| Outline::new(generator, attempt, shape);
+    let (mut shape, mut outline, mut setup) = outline(generator, attempt)?;
     let keeps_bounds = outline.theme.is_none_or(|theme| theme.keeps_bounds);
     let quiet_end = quiet_end::choose(mode, seed, &setup, !generator.options.is_empty())
-        .filter(|_| keeps_bounds);
+        .filter(|_| keeps_bounds && !shape.has_episodes);
     if quiet_end.is_some() {
         shape.quiet_end = quiet_end;
         outline = outline_of(shape);
@@ -299,14 +319,21 @@ fn candidate(generator: &ScenarioGenerator, attempt: u32) -> Result<Plan, Scenar
     let draft = Draft {
         mode,
         setup: &setup,
+        pace: &generator.pace,
         shape,
         theme: outline.theme,
         seed,
         attempt,
     };
-    draft.add_faults(&mut plan);
     if shape.coupled_from.is_some() {
         (plan.shape, plan.pace) = (Some(shape.load), generator.pace.story());
+    }
+    if shape.has_episodes {
+        lasting_load::apply(&mut plan, &setup, &generator.pace, seed);
+        let length = Some(draft.add_faults(&mut plan));
+        plan.declared = outline_of(Shape { length, ..shape }).plan.declared;
+    } else {
+        draft.add_faults(&mut plan);
     }
     if mode.has_disks {
         plan.settings

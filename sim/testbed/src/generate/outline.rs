@@ -14,7 +14,7 @@ use super::option_lines::{lines_of, set_option};
 use super::plan::{Plan, text};
 use super::scale::Scale;
 use super::theme::Themed;
-use super::{Overrides, ScenarioGenerator, clocks, edges, hot_key};
+use super::{Overrides, Pace, ScenarioGenerator, clocks, edges, hot_key};
 use crate::name::Class;
 use crate::random::rng::Rng;
 use crate::scenario::ModeInfo;
@@ -49,6 +49,9 @@ pub(super) struct Shape {
     pub(super) load: LoadShape,
     /// Whether a motif may silence the clients.
     pub(super) may_silence: bool,
+    pub(super) has_episodes: bool,
+    /// The duration that its episodes have chosen.
+    pub(super) length: Option<Span>,
 }
 
 impl Shape {
@@ -58,6 +61,17 @@ impl Shape {
             scale: Scale::Plain,
             omits_admin: operations.any(|operation| operation.does != OpKind::Admin),
             omits_packet_faults: true,
+            ..Shape::default()
+        }
+    }
+
+    /// The shape of a scenario with episodes. The packet faults of `[network]` would blur what each has done.
+    pub(super) fn of_episodes(pace: &Pace) -> Shape {
+        Shape {
+            scale: Scale::Plain,
+            has_episodes: true,
+            omits_packet_faults: true,
+            coupled_from: Some(pace.start.unwrap_or_default()),
             ..Shape::default()
         }
     }
@@ -129,7 +143,7 @@ impl Outline {
         };
         let mut rng = Rng::of_attempt("outline", seed, attempt);
         let duration = rng.span(mode.generator.storm.min, mode.generator.storm.max);
-        let duration = shape.duration(generator, duration);
+        let duration = (shape.length).unwrap_or_else(|| shape.duration(generator, duration));
         let limited =
             Limited::choose(mode, seed).filter(|it| !overrides.contradict(it.limit.options));
         let themed = Themed::choose(mode, seed, attempt, limited.as_ref());

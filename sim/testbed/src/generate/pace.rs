@@ -26,6 +26,8 @@ pub struct Pace {
     pub(crate) chief: Option<Name>,
     /// Whether it works with more keys than its file has.
     pub(crate) takes_more_keys: bool,
+    pub(crate) takes_any_value: bool,
+    pub(crate) timers: Vec<Span>,
 }
 
 impl Pace {

@@ -47,6 +47,7 @@ pub(super) struct PlannedLoad {
     #[serde(rename = "for")]
     pub(super) lasts: Span,
     pub(super) rate: String,
+    pub(super) mix: Option<Table>,
 }
 
 /// A fault with its times. The fields are the keys of a fault in a scenario file.
@@ -128,10 +129,16 @@ impl Plan {
         Vec::from_iter(sentences.into_iter().flatten()).join("\n")
     }
 
-    /// The scenario file. It has the declared lines as they are written.
+    /// The scenario file. It has the declared lines as they are written, unless the settings add to one of their tables.
     pub(super) fn print(&self) -> Source {
-        let comment = Document::default().write(&self.story());
-        let text = comment + &self.declared + &self.values().write("");
+        let shares_table = !self.declared.is_empty() && self.settings.at(&["network"]).is_some();
+        let merged = shares_table.then(|| self.document(&[]).ok()).flatten();
+        let text = match merged {
+            Some(document) => document.write(&self.story()),
+            None => {
+                Document::default().write(&self.story()) + &self.declared + &self.values().write("")
+            }
+        };
         Source::new(&self.path, text)
     }
 

@@ -7,10 +7,10 @@ use std::ops::Range;
 use netsplit::generator::Theme;
 use netsplit::{NodeId, Span};
 
-use super::fault_kinds;
 use super::motifs::Draft;
 use super::outline::Shape;
 use super::plan::{FaultEffect, Plan, PlannedFault};
+use super::{Pace, fault_kinds};
 use crate::faults::target::Target;
 use crate::faults::world_event::WorldEvent;
 use crate::faults::{FaultKind, Harm, Sampler, Timing, kinds};
@@ -47,6 +47,7 @@ pub(super) struct Stage<'a> {
     pub(super) mode: &'a ModeInfo,
     /// The scenario without its faults.
     pub(super) setup: &'a Setup,
+    pub(super) pace: &'a Pace,
     pub(super) shape: Shape,
     pub(super) theme: Option<Theme>,
     pub(super) plan: &'a mut Plan,
@@ -67,6 +68,7 @@ impl<'a> Stage<'a> {
         Stage {
             mode,
             setup,
+            pace: draft.pace,
             shape: draft.shape,
             theme,
             plan,

@@ -14,11 +14,13 @@ use super::plan::{Plan, later, text};
 use super::scale::Scale;
 use super::theme::Themed;
 use super::{
-    Overrides, Pace, ScenarioGenerator, fault_kinds, is_fault_free, path_of, survives, swept_load,
+    Overrides, Pace, ScenarioGenerator, episodes, fault_kinds, is_fault_free, lasting_load,
+    path_of, survives, swept_load,
 };
 use crate::faults::kinds;
 use crate::random::rng::Rng;
 use crate::scenario::{ModeInfo, ScenarioError, Setup};
+use crate::setup::latency::Latency;
 
 /// Percentage of the scenarios that have coupled motifs, and of the others that have dense faults. The rest have a few random ones.
 const MOTIFS: usize = 75;
@@ -39,6 +41,8 @@ const OWN_START: u64 = 5;
 
 const LATENCIES: [&str; SHARED_STARTS as usize] =
     ["100us..1ms", "1ms..5ms", "1ms..5ms", "5ms..20ms"];
+const OFFSETS: [Span; SHARED_STARTS as usize] =
+    [Span::millis(20), Span::ZERO, Span::secs(2), Span::ZERO];
 const FLUSHES: [&str; 3] = ["200us..1ms", "1ms..5ms", "5ms..30ms"];
 
 /// A bound on outages that is at least so long does not depend on the latency.
@@ -225,19 +229,18 @@ impl SweptFile {
         }
         let duration =
             duration.max(calm + setup.expect.unavailable_with_majority.unwrap_or_default() * 2);
-        plan.settings.set(&["duration"], text(duration));
         let mut choices = Rng::of("shape", seed);
-        shape_load(&mut plan, duration, Some(&mut choices));
-        let load = plan.shape.unwrap_or_default();
-        let mut shape = Shape {
-            load,
-            may_silence: !keeps_load && ![LoadShape::Quiet, LoadShape::Crowd].contains(&load),
-            ..Shape::default()
+        let shape = if !keeps_load && episodes::is_chosen(&setup, seed) {
+            vary_clocks(&mut plan.settings, &mut setup, &mode, seed);
+            lasting_load::apply(&mut plan, &setup, pace, seed);
+            Shape {
+                has_episodes: true,
+                ..Shape::default()
+            }
+        } else {
+            shape_load(&mut plan, duration, Some(&mut choices));
+            choose_shape(plan.shape.unwrap_or_default(), keeps_load, &mut choices)
         };
-        match (choices.often(MOTIFS), choices.often(DENSE)) {
-            (true, _) => shape.coupled_from = Some(Span::ZERO),
-            (false, is_dense) => shape.scale = if is_dense { Scale::Dense } else { Scale::Full },
-        }
         move_steps(&mut plan.settings, calm..duration, &mut choices);
         // Faults see one client, and count from the end of the calm start.
         (setup.length, setup.workload.clients) = (duration - calm, 1);
@@ -252,12 +255,14 @@ impl SweptFile {
         let draft = Draft {
             mode: &mode,
             setup: &setup,
+            pace,
             shape,
             theme: Themed::choose(&mode, seed, 0, None).map(|themed| themed.theme),
             seed,
             attempt: 0,
         };
-        draft.add_faults(&mut plan);
+        let length = draft.add_faults(&mut plan);
+        plan.settings.set(&["duration"], text(calm + length));
         give_ids(&mut plan);
         plan.pace = pace.story();
         plan.delayed(calm)
@@ -275,6 +280,28 @@ impl SweptFile {
             document.set(&["options", "start_seed"], Some(start.into()));
         }
         delays
+    }
+}
+
+/// Chooses between coupled motifs, dense faults and random ones.
+fn choose_shape(load: LoadShape, keeps_load: bool, choices: &mut Rng) -> Shape {
+    let mut shape = Shape {
+        load,
+        may_silence: !keeps_load && ![LoadShape::Quiet, LoadShape::Crowd].contains(&load),
+        ..Shape::default()
+    };
+    match (choices.often(MOTIFS), choices.often(DENSE)) {
+        (true, _) => shape.coupled_from = Some(Span::ZERO),
+        (false, is_dense) => shape.scale = if is_dense { Scale::Dense } else { Scale::Full },
+    }
+    shape
+}
+
+/// Lets the clocks differ from the start, if the system survives wrong clocks and the file does not set them.
+fn vary_clocks(document: &mut Document, setup: &mut Setup, mode: &ModeInfo, seed: u64) {
+    if !mode.excludes("step_clock") && document.at(&["clock"]).is_none() {
+        setup.clock.offset = OFFSETS[(seed % SHARED_STARTS) as usize];
+        document.set(&["clock", "offset"], text(setup.clock.offset));
     }
 }
 
@@ -364,6 +391,9 @@ fn vary_delays(
     // A slow way to the clients would hide stale reads. The `latency` of a file is that of its clients too.
     if fill(["network", "latency"], latency) {
         fill(["network", "client_latency"], "100us..500us");
+        setup.network.latency = latency
+            .parse()
+            .map_or(setup.network.latency, Latency::Uniform);
     }
     if mode.has_disks && fill(["disk", "flush"], flush) {
         setup.disk.flush = flush.parse().unwrap_or(setup.disk.flush);

@@ -60,6 +60,7 @@ pub(super) fn apply(shape: LoadShape, plan: &mut Plan, setup: &Setup, length: Sp
             at: lasts * (turn * 4),
             lasts,
             rate: rate(BURST_FACTOR),
+            mix: None,
         }));
     }
 }

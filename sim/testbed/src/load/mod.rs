@@ -2,6 +2,7 @@
 //! recovery phase.
 
 pub(crate) mod edges;
+mod key_limit;
 mod recovery;
 mod spared;
 
@@ -9,6 +10,8 @@ use netsplit::kv::{Key, Value};
 use netsplit::{NodeId, OpArgs, OpKind, Span, Time};
 
 use self::edges::ValueEdges;
+pub use self::key_limit::KeyLimit;
+use self::key_limit::KeyUse;
 use self::recovery::RecoveryOps;
 use self::spared::SparedKeys;
 use crate::name::Name;
@@ -29,6 +32,8 @@ pub struct WorkloadConfig {
     pub interval: Span,
     /// The number of keys.
     pub keys: u32,
+    /// How often each key is written, if that is limited.
+    pub key_limit: Option<KeyLimit>,
     /// The kind of each operation, in the mode's order.
     pub kinds: Vec<OpKind>,
     /// The weight of each operation.
@@ -125,6 +130,7 @@ pub struct Workload {
     /// Whether a client has observed the state of a key.
     has_registers: bool,
     pub(crate) spared: SparedKeys,
+    key_use: Option<KeyUse>,
 }
 
 /// Operation of a step.
@@ -172,6 +178,7 @@ impl Workload {
             edges: None,
             has_registers: false,
             spared: SparedKeys::default(),
+            key_use: (config.key_limit).map(|it| KeyUse::new(it, config.keys, config.clients)),
         }
     }
 
@@ -196,6 +203,20 @@ impl Workload {
     pub fn is_quiet(&self, at: Time) -> bool {
         let (phase, _) = self.config.phase(at);
         phase.is_some_and(|phase| phase.interval == LoadInterval::Quiet)
+    }
+
+    /// The times in which clients ask for nothing.
+    pub(crate) fn silences(&self) -> Vec<std::ops::Range<Time>> {
+        self.config.silences(&|_| true)
+    }
+
+    /// The end of the time around an instant in which clients ask for nothing, if they do not.
+    pub(crate) fn end_of_silence(&self, at: Time) -> Option<Time> {
+        let mut end = at;
+        while self.is_quiet(end) {
+            end = self.config.phase(end).1;
+        }
+        (end > at).then_some(end)
     }
 
     /// Samples the time of the next operation of a client. Where the load changes before it, the time is sampled anew from
@@ -244,9 +265,12 @@ impl Workload {
             sample = sample.saturating_sub(weight);
             is_chosen
         });
-        let key = Key(stream.next_draw().below(u64::from(self.config.keys)) as u32);
-        let operation = operation.unwrap_or_default();
+        let (operation, draw) = (operation.unwrap_or_default(), stream.next_draw());
+        let key = Key(draw.below(u64::from(self.config.keys)) as u32);
         let (operation, key) = match self.config.kinds[operation] {
+            kind if let Some(keys) = &mut self.key_use => {
+                keys.choose(client, (operation, kind), mix().position(is_read), draw)
+            }
             OpKind::Write | OpKind::ReadWrite if self.spared.must_read_first(key) => {
                 let read = self.config.kinds.iter().position(|it| *it == OpKind::Read);
                 (read.unwrap_or(operation), key)
@@ -289,6 +313,18 @@ impl Workload {
         }
     }
 
+    /// A read of a key at one server, which the recovery does not repeat.
+    pub(crate) fn read_at(&mut self, key: Key, replica: Replica) -> GeneratedOp {
+        // The history counts it under an operation of the mode.
+        let mut kinds = self.config.kinds.iter();
+        let operation = kinds.position(|it| *it == OpKind::Read).unwrap_or_default();
+        GeneratedOp {
+            replica: Some(replica),
+            is_required: false,
+            ..self.generate(operation, key)
+        }
+    }
+
     fn generate(&mut self, operation: usize, key: Key) -> GeneratedOp {
         // A read needs no value of its own.
         if self.config.kinds[operation] != OpKind::Read {
@@ -314,6 +350,11 @@ impl Workload {
         self.spared.observe(key, value, self.values);
     }
 
+    /// The value that a client has observed last at a key.
+    pub(crate) fn known(&self, key: Key) -> Option<Value> {
+        self.known[key.0 as usize]
+    }
+
     /// Whether a write replaces what its key holds, as far as the responses so far show. One to a set or a counter does not.
     pub(crate) fn has_registers(&self) -> bool {
         self.has_registers
@@ -326,6 +367,7 @@ mod tests {
 
     pub(super) fn config() -> WorkloadConfig {
         WorkloadConfig {
+            key_limit: None,
             clients: 3,
             readers: 0,
             interval: Span::secs(1),

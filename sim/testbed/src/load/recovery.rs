@@ -86,12 +86,9 @@ impl Workload {
 
     /// Adds a round of reads at single servers. It is the first of the final rounds, since later ones may write.
     pub(crate) fn add_replica_reads(&mut self, reads: &[(Key, Replica)]) {
-        // The history counts each under an operation of the mode.
-        let mut kinds = self.config.kinds.iter();
-        let operation = kinds.position(|it| *it == OpKind::Read).unwrap_or_default();
         let read = |&(key, replica): &(Key, Replica)| GeneratedOp {
-            replica: Some(replica),
-            ..self.generate(operation, key)
+            is_required: true,
+            ..self.read_at(key, replica)
         };
         let round: Vec<GeneratedOp> = reads.iter().map(read).collect();
         if let Some(recovery) = self.recovery.as_mut().filter(|_| !round.is_empty()) {
@@ -103,12 +100,10 @@ impl Workload {
 
     /// Adds a round of closing reads to a recovery that [is done](Self::is_done).
     pub(crate) fn add_closing_reads(&mut self, reads: &[Replica]) {
-        let mut kinds = self.config.kinds.iter();
-        let operation = kinds.position(|it| *it == OpKind::Read).unwrap_or_default();
         for &read in reads {
             let op = GeneratedOp {
-                replica: Some(read),
-                ..self.generate(operation, Key(0))
+                is_required: true,
+                ..self.read_at(Key(0), read)
             };
             self.repeat_recovery_op(read.server.number() as usize - 1, op);
         }

@@ -281,9 +281,8 @@ fn check(
     }
     unknown.extend(late_convergence(result.converged, setup.expect.within));
     unknown.extend(missing_server(setup, &result.stopped_servers));
-    if ok == 0 && setup.workload.clients > 0 && violations.is_empty() {
-        unknown.push(NO_OPERATION.into());
-    }
+    let is_idle = ok == 0 && setup.workload.clients > 0 && violations.is_empty();
+    unknown.extend(is_idle.then(|| NO_OPERATION.into()));
     let service = is_measured.then(|| {
         waits.of_some_clients = requests.of_some_clients(seed, outages);
         Service::of(setup, history, (&log, fault_times), outages)
@@ -316,6 +315,7 @@ fn check(
         majority_outage,
         service: service.unwrap_or_default(),
         converged: result.converged,
+        agreed_after: result.agreed_after,
         messages: result.guest_messages + result.messages.iter().map(|it| it.messages).sum::<u64>(),
         sent_bytes: result.messages.iter().map(|sent| sent.bytes).sum(),
         events: result.events,

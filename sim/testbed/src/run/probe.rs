@@ -111,6 +111,8 @@ impl Probe<'_> {
                 .map(|it| it.0.clone())
                 .collect(),
             takes_more_keys: keys > self.setup.workload.keys,
+            takes_any_value: true,
+            timers: vec![Span::secs(1), Span::secs(10)],
         })
     }
 

@@ -8,7 +8,7 @@ use super::ScenarioError;
 use super::resources::decimal;
 use super::validator::Validator;
 use crate::load::edges::ValueEdges;
-use crate::load::{LoadInterval, LoadPhase, WorkloadConfig};
+use crate::load::{KeyLimit, LoadInterval, LoadPhase, WorkloadConfig};
 
 /// Largest number of clients.
 const MOST_CLIENTS: u32 = 10_000;
@@ -47,11 +47,15 @@ impl Validator<'_> {
             .as_ref()
             .map_or(Ok(16), |value| self.bytes(value))?;
         let interval = self.interval(&file.rate, clients)?;
+        let puts = file.puts_per_key.as_ref();
+        let puts = puts.map(|puts| bounded(puts, MOST_KEYS, "puts for a key"));
+        let delete = operations.iter().position(|it| it.name == "delete");
         Ok(WorkloadConfig {
             clients,
             readers: file.readers.min(clients - 1),
             interval,
             keys,
+            key_limit: puts.transpose()?.map(|puts| KeyLimit { puts, delete }),
             kinds: operations.iter().map(|operation| operation.does).collect(),
             mix: self.mix(&file.mix)?,
             value_bytes,
@@ -86,6 +90,7 @@ impl Validator<'_> {
             readers: 0,
             interval: Span::secs(1),
             keys: 0,
+            key_limit: None,
             kinds: operations.iter().map(|operation| operation.does).collect(),
             mix: vec![0; operations.len()],
             value_bytes: 0,

@@ -160,6 +160,10 @@ impl Contract {
             is_eventual || checkers.any_has(property) && checkers.linearizable_view().is_none()
         };
         let options = serde_json::to_value(&config.options).unwrap_or_default();
+        let final_reads_delay =
+            M::final_reads_delay(config).or_else(|| is_eventual.then(|| M::calm_budget(config)));
+        let compares_replicas =
+            (M::custom_guarantees(config).iter()).any(|it| it.compares_replicas());
         Contract {
             named_guarantees: named(&guarantees, &checkers, &options),
             is_audited: needs_last_reads(Property::IsDurability),
@@ -173,9 +177,8 @@ impl Contract {
             removes_dead_clients: checkers.any_has(Property::NeedsDeadClient),
             final_reads,
             spares_keys: needs_last_reads(Property::JudgesFinalState),
-            final_reads_delay: M::final_reads_delay(config)
-                .or_else(|| is_eventual.then(|| M::calm_budget(config))),
-            converges_within: None,
+            final_reads_delay,
+            converges_within: final_reads_delay.filter(|_| compares_replicas),
             uses_dns: M::uses_dns(config),
             clients_choose: M::EXTRAS.choose_request.is_some(),
             hosts_programs: M::EXTRAS.hosts_programs,
@@ -189,6 +192,7 @@ impl Contract {
     pub(super) fn allow_for_drift(&mut self, clock: ClockSetup) {
         self.recovery_timeout = clock.on_slowest(self.recovery_timeout);
         self.final_reads_delay = self.final_reads_delay.map(|it| clock.on_slowest(it));
+        self.converges_within = self.converges_within.map(|it| clock.on_slowest(it));
         self.fault_model.queue_missed = clock.on_slowest(self.fault_model.queue_missed);
     }
 }

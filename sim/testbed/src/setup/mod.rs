@@ -217,7 +217,7 @@ pub struct Contract {
     pub named_guarantees: Vec<&'static str>,
     /// Time from convergence to the final reads, if they wait for it.
     pub final_reads_delay: Option<Span>,
-    /// Time after the fault phase by which reads must show no loss, if that is less than the recovery and that delay together.
+    /// The same if it is a bound, after which the replicas are [compared](netsplit::CustomGuarantee::comparing_replicas).
     pub converges_within: Option<Span>,
     /// Whether it has an [`Extras::choose_request`](netsplit::Extras::choose_request).
     pub clients_choose: bool,

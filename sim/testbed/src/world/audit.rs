@@ -3,6 +3,8 @@
 //! The system may not have recovered yet, so a read that lacks a write can be merely stale. The audit is therefore repeated for as
 //! long as the mode may take to recover and converge. It ends at the first round that shows no loss, which is usually the first, and
 //! the recovery goes on. If the last round still shows one, its reads are the final reads of the run.
+//!
+//! Where the time to converge is bounded, a [comparison](super::comparison) is the only round. It precedes all operations of the recovery.
 
 use netsplit::{Span, Time};
 
@@ -20,6 +22,8 @@ pub(crate) enum Audit {
     Reading(Begun, Time),
     /// A round has shown a loss, and the next one begins at this time.
     Waiting(Begun, Time),
+    /// A comparison is under way, or has just ended.
+    Comparing,
     /// It has shown no loss, or the run needs none.
     Over,
 }
@@ -59,13 +63,24 @@ impl Environment<'_> {
     /// While the audit waits no write is tried, so a slow recovery of writes could pass. A scenario that bounds the recovery therefore
     /// gets no audit, unless it has only one key. The recovery leaves half of the keys alone in any case.
     fn needs_audit(&self) -> bool {
-        let is_timed = self.setup.expect.within.is_some() && self.setup.workload.keys > 1;
-        self.writes_hide_losses() && !is_timed
+        self.writes_hide_losses() && !self.is_recovery_timed()
+    }
+
+    fn is_recovery_timed(&self) -> bool {
+        self.setup.expect.within.is_some() && self.setup.workload.keys > 1
+    }
+
+    /// Begins the recovery with a comparison, if the time to converge is bounded.
+    pub(crate) fn audit_by_comparison(&mut self, nodes: &mut dyn Processes) {
+        if self.setup.contract.converges_within.is_some() && !self.is_recovery_timed() {
+            self.clients.audit = Audit::Comparing;
+            self.await_comparison(nodes);
+        }
     }
 
     /// Takes the audit one step further, if it is its turn. Returns whether the clients may go on.
     pub(super) fn audit(&mut self, nodes: &mut dyn Processes) -> bool {
-        if !self.holds_writes() {
+        if !self.holds_writes() && self.clients.audit != Audit::Comparing {
             return true;
         }
         match self.clients.audit {
@@ -73,7 +88,12 @@ impl Environment<'_> {
                 let left = self.clients.deadline.max(self.now).since(self.now);
                 self.begin_audit_round(Begun { at: self.now, left });
             }
-            Audit::Due | Audit::Over => self.clients.audit = Audit::Over,
+            Audit::Comparing if nodes.audit_shows_loss(true) => {
+                let since = self.now.since(self.phase_end());
+                (self.clients.converged, self.over) = (Some(since - self.clients.audit_took), true);
+                return false;
+            }
+            Audit::Due | Audit::Comparing | Audit::Over => self.clients.audit = Audit::Over,
             Audit::Waiting(_, until) if self.now < until => return false,
             Audit::Waiting(begun, _) => self.begin_audit_round(begun),
             Audit::Reading(begun, from) => return self.end_audit_round(nodes, begun, from),
@@ -91,9 +111,7 @@ impl Environment<'_> {
     fn end_audit_round(&mut self, nodes: &mut dyn Processes, begun: Begun, from: Time) -> bool {
         let contract = &self.setup.contract;
         let patience = contract.recovery_timeout + contract.final_reads_delay.unwrap_or_default();
-        let end = contract
-            .converges_within
-            .map_or(begun.at + patience, |it| self.phase_end() + it);
+        let end = begun.at + patience;
         let took = self.now.since(begun.at);
         let is_last = from >= end;
         // Replicas that still differ have lost nothing yet. If they stay so, the recovery fails.

@@ -3,15 +3,19 @@
 //! In the recovery every client first reads, then writes, and then every key is read. Reads come first because a read
 //! must not need another client's write to make progress. Every client must finish its own operations: otherwise a client
 //! that is locked out for ever would go unnoticed. Where reads can be stale, the final ones wait until the replicas agree.
-//! Where only they can show a lost write, an [audit](super::audit) precedes the writes.
+//! Where only they can show a lost write, an [audit](super::audit) precedes the writes. Where the time to converge is bounded, two
+//! [comparisons](super::comparison) take the place of the audit and of the final reads.
 
 mod closing;
 
 use netsplit::sorted::SharedSort;
-use netsplit::{Counterexample, NodeId, OpId, OpKind, SortedMap, Span, Time, ViolationKind};
+use netsplit::{
+    Counterexample, Divergence, NodeId, OpId, OpKind, SortedMap, Span, Time, ViolationKind,
+};
 
 use self::closing::Closing;
 use super::audit::Audit;
+use super::comparison::Comparisons;
 use super::environment::{EnvEvent, Environment, Processes};
 use super::guarantees::RECOVERS;
 use crate::load::{GeneratedOp, Workload};
@@ -44,7 +48,7 @@ pub(crate) struct ClientDriver {
     /// Clients whose due operation has let a step go first. It does so once, or a frequent step would displace the workload.
     has_yielded: Vec<bool>,
     /// Time at which each client has invoked its last operation of the recovery, or before which it may not repeat it.
-    attempted: Vec<Time>,
+    pub(super) attempted: Vec<Time>,
     /// Time at which an operation last succeeded in the recovery phase.
     last_success: Time,
     /// Number of operations that have ended without success in the recovery phase, since the last success.
@@ -71,8 +75,11 @@ pub(crate) struct ClientDriver {
     /// Whether an operation of the recovery has ended since the clients were last asked for their own requests.
     has_ended: bool,
     pub(crate) audit: Audit,
-    /// Duration of the audit, which is no part of the recovery.
+    /// Duration of the audit or the comparisons, which is no part of the recovery.
     pub(crate) audit_took: Span,
+    pub(crate) comparisons: Comparisons,
+    /// Whether the comparison that ends the recovery has begun.
+    is_in_last_comparison: bool,
     closing: Closing,
 }
 
@@ -104,6 +111,8 @@ impl ClientDriver {
                 Audit::Over
             },
             audit_took: Span::ZERO,
+            comparisons: Comparisons::default(),
+            is_in_last_comparison: false,
             closing: Closing::Due,
         }
     }
@@ -115,7 +124,9 @@ impl ClientDriver {
 
     /// Whether the operations are reads of every key, by which the final state is judged.
     pub(crate) fn reads_every_key(&self) -> bool {
-        self.workload.is_in_final_reads() || self.audit.is_reading()
+        self.workload.is_in_final_reads()
+            || self.audit.is_reading()
+            || self.comparisons.is_reading() && self.workload.is_recovering()
     }
 
     /// Whether a step may take a client. With an overdue operation, `invoke_next` decides which goes first.
@@ -197,6 +208,7 @@ impl Environment<'_> {
         generated: GeneratedOp,
         succeeded: bool,
     ) {
+        self.learn_for_comparison(nodes, generated, succeeded);
         let clients = &mut self.clients;
         let (spared, key) = (&mut clients.workload.spared, generated.args.key);
         match self.setup.workload.kinds[generated.operation] {
@@ -243,10 +255,22 @@ impl Environment<'_> {
         if nodes.clients_choose() {
             return self.check_chosen_recovery(nodes);
         }
+        if let Some(missing) = self.missing_comparison() {
+            if self.has_timed_out(nodes) {
+                self.fail_to_recover(nodes, *Divergence::from(missing), false);
+            }
+            return;
+        }
         if !self.audit(nodes) {
             return;
         }
         self.invoke_recovery_ops(nodes);
+        if self.setup.contract.converges_within.is_some()
+            && self.clients.workload.is_done()
+            && !std::mem::replace(&mut self.clients.is_in_last_comparison, true)
+        {
+            return self.await_comparison(nodes);
+        }
         // Behind that, since an operation can end at once.
         self.plan_closing_reads(nodes);
         let is_held = self.holds_final_reads();
@@ -279,18 +303,7 @@ impl Environment<'_> {
                 self.end_run(nodes);
             }
             Err(missing) if self.has_timed_out(nodes) => {
-                let progress = self.progress().filter(|_| !is_done).unwrap_or_default();
-                let (blockers, stuck, stopped) = self.blockers();
-                let mut evidence = not_recovered(since, *missing)
-                    .about(&stuck[..])
-                    .about(&stopped[..]);
-                evidence.text.extend([blockers, progress]);
-                if is_done {
-                    self.fail_to_converge(nodes, evidence);
-                } else {
-                    evidence.kind = ViolationKind::Unavailable;
-                    self.violate(RECOVERS, "operations", evidence);
-                }
+                self.fail_to_recover(nodes, *missing, is_done);
             }
             Err(_) if is_done => {
                 self.sample_backlog(nodes);
@@ -298,6 +311,28 @@ impl Environment<'_> {
                 nodes.schedule(self.clients.recheck, EnvEvent::CheckRecovery);
             }
             Err(_) => self.sample_backlog(nodes),
+        }
+    }
+
+    /// Ends a run whose time to recover is over. It lacks only convergence if its operations `are_done`.
+    fn fail_to_recover(
+        &mut self,
+        nodes: &mut dyn Processes,
+        missing: Counterexample,
+        are_done: bool,
+    ) {
+        let since = self.now.since(self.phase_end()) - self.clients.audit_took;
+        let progress = self.progress().filter(|_| !are_done).unwrap_or_default();
+        let (blockers, stuck, stopped) = self.blockers();
+        let mut evidence = not_recovered(since, missing)
+            .about(&stuck[..])
+            .about(&stopped[..]);
+        evidence.text.extend([blockers, progress]);
+        if are_done {
+            self.fail_to_converge(nodes, evidence);
+        } else {
+            evidence.kind = ViolationKind::Unavailable;
+            self.violate(RECOVERS, "operations", evidence);
         }
     }
 

@@ -55,6 +55,8 @@ pub(crate) enum EnvEvent {
     WaitingSteps,
     /// A part of a fault begins or ends.
     FaultPart { fault: u32, part: u32, on: bool },
+    /// A comparison of the replicas may go on.
+    Compare,
     /// The fault phase ends, and the recovery phase begins.
     RecoveryStart,
     /// Clients and replicas may have recovered.
@@ -145,6 +147,8 @@ pub(crate) trait Processes {
     fn can_make_progress(&self, env: &Environment, core: &[NodeId]) -> bool;
     /// The final reads at single servers that the custom guarantees ask for.
     fn replica_reads(&self, env: &Environment) -> Vec<(netsplit::kv::Key, Replica)>;
+    /// The reads that a [comparison](super::comparison) makes of each key.
+    fn compared_replicas(&self, env: &Environment) -> Vec<Replica>;
     /// Whether a custom guarantee has closing reads.
     fn has_closing_reads(&self) -> bool;
     /// Prepares their next round.
@@ -416,6 +420,7 @@ impl<'a> Environment<'a> {
             let client = client as u32;
             nodes.schedule(first, EnvEvent::Invoke { client });
         }
+        self.schedule_comparisons(nodes);
     }
 
     /// Metrics of the servers that are up, which are also traced.
@@ -479,6 +484,7 @@ impl<'a> Environment<'a> {
             EnvEvent::FaultPart { fault, part, on } => {
                 self.toggle_part(nodes, fault as usize, part as usize, on);
             }
+            EnvEvent::Compare => self.compare(nodes),
             EnvEvent::RecoveryStart if self.schedule.over => {}
             EnvEvent::RecoveryStart => self.recover(nodes),
             EnvEvent::CheckRecovery => self.check_recovery(nodes),

@@ -15,6 +15,7 @@
 
 mod audit;
 mod client_driver;
+mod comparison;
 mod control;
 pub mod current_step;
 mod digest_tag;

@@ -60,6 +60,8 @@ pub struct RunFacts {
     pub log: FaultLog,
     /// Time from the end of the fault phase to complete recovery; none if the system did not recover.
     pub converged: Option<Span>,
+    /// The longest time that the replicas have taken to agree after a fault or a write, if that was measured.
+    pub agreed_after: Option<Span>,
     /// Traffic by kind of message.
     pub messages: Vec<Traffic>,
     /// Number of messages of code written for madsim. Their kinds and sizes are unknown.
@@ -134,6 +136,7 @@ impl Environment<'_> {
             graceful_stops: self.stats.graceful_stops,
             log: self.log,
             converged: self.clients.converged,
+            agreed_after: self.clients.comparisons.longest,
             messages: self.stats.messages,
             guest_messages,
             events: self.steps,

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use netsplit::kv::{self, KvCall, Revision};
 use netsplit::{
     ClientHistory, Config, CustomGuarantee, Guarantee, Judgement, NodeId, OpArgs, OpKind, Protocol,
+    ViolationKind,
 };
 use netsplit_histories::Op;
 
@@ -164,11 +165,12 @@ pub fn custom<P: Calling>(options: &impl Choice, asked: &[char]) -> Vec<CustomGu
     let check = rules(options);
     let of_guarantee = |&(name, workload): &(&'static str, &str)| match name {
         REPLICAS_AGREE => {
-            let about = "in the end every server returns the same value for each key";
+            let about = "when they have had the time to converge, all servers return the same value for each key";
             let guarantee = CustomGuarantee::new(name, about, replicas_agree);
             Some(
                 guarantee
                     .eventual()
+                    .comparing_replicas()
                     .convicting(&[netsplit::NegativeControl::Separate]),
             )
         }
@@ -236,22 +238,35 @@ fn final_read(options: &impl Choice, letters: Vec<char>) -> Box<FinalRead> {
 fn replicas_agree<P: Calling>(history: &ClientHistory<'_, P>) -> Judgement {
     let mut first = BTreeMap::new();
     let mut judged = 0;
-    for read in history.operations.iter().filter(|it| it.is_final_read) {
-        let (Request::Call(call, Some(server)), Some(found @ Response::Found { value, .. })) =
-            (read.request, read.response())
+    for read in &history.operations {
+        let (Some(comparison), Request::Call(_, Some(server)), Some(response)) =
+            (read.comparison, read.request, read.response())
         else {
             continue;
         };
-        let key = call.op.key.unwrap_or_default();
-        let (id, other, expected, held) =
-            *first.entry(key).or_insert((read.id, server, found, value));
+        let Some((key, value)) = read.request.observed_value(response) else {
+            continue;
+        };
+        let (id, other, held) = *first
+            .entry((comparison, key))
+            .or_insert((read.id, server, value));
         // Servers that were never connected agree that a key is absent.
-        judged += u64::from(id != read.id && !(value.is_nil() && held.is_nil()));
+        judged += u64::from(id != read.id && value.or(held).is_some());
         if value != held {
+            let [held, value] = [held, value].map(|shown| match shown {
+                None => "no value".to_owned(),
+                Some(shown) if value.map(|it| it.name) == held.map(|it| it.name) => {
+                    format!("{shown} with {} bytes", shown.bytes)
+                }
+                Some(shown) => shown.to_string(),
+            });
             let evidence = format!(
-                "the servers end with different values of k{key}: {other} {expected}, and {server} {found}"
+                "the replicas differ, though they have had the time to converge: for {key}, {other} has {held} and {server} has {value}"
             );
-            return Judgement::violated(judged, evidence, [id, read.id]);
+            let mut judgement = Judgement::violated(judged, evidence, [id, read.id]);
+            (judgement.kind, judgement.key) =
+                (ViolationKind::ReplicasDiffer, Some(key.to_string()));
+            return judgement;
         }
     }
     Judgement::holds(judged)

@@ -78,6 +78,10 @@ pub(super) fn summary(
             "  recovered {converged:.1} ms after the fault phase"
         ));
     }
+    if let Some(took) = run.agreed_after {
+        let took = took.as_millis_f64();
+        lines.push(format!("  the replicas took at most {took:.1} ms to agree"));
+    }
     if is_verbose {
         lines.extend(tested::aligned(&tested::counts(&run.tested)));
     }

@@ -4,15 +4,22 @@
 //! again, and leaves the system time to go on between the rounds, so that there is something to lose. The other motifs last for the whole
 //! fault phase.
 //!
-//! To add one, write a file with a `MOTIF` and list it in [`COUPLED`] or in [`THROUGHOUT`].
+//! A system whose replicas converge gets its motifs in [episodes](super::episodes), and some that need no leader.
+//!
+//! To add one, write a file with a `MOTIF` and list it in [`COUPLED`], [`LEADERLESS`] or [`THROUGHOUT`].
 
 mod aimed;
 mod blackout;
+mod clock_jumps;
+mod cut_connections;
 mod damaged_heir;
 mod dense;
 mod handover;
 mod last_power_loss;
+mod last_write;
 mod late_links;
+mod lone_restart;
+mod long_absence;
 mod lost_backlog;
 mod lost_caches;
 mod noise;
@@ -25,6 +32,8 @@ mod second_loss;
 mod short_reigns;
 mod silent_restart;
 mod split_election;
+mod split_writes;
+mod stalled_reader;
 mod two_faults;
 
 use netsplit::generator::Theme;
@@ -34,7 +43,7 @@ use toml::Value;
 use super::outline::Shape;
 use super::plan::{Plan, PlannedFault};
 use super::stage::{AWAY, Stage};
-use super::{hot_key, quiet_end};
+use super::{Pace, hot_key, quiet_end};
 use crate::faults::kinds;
 use crate::faults::target::Target;
 use crate::random::rng::Rng;
@@ -56,6 +65,23 @@ const COUPLED: &[Motif] = &[
     silent_restart::MOTIF,
     damaged_heir::MOTIF,
 ];
+
+/// Most episodes have one of these. Each plays once, and chooses its own length and load.
+const LEADERLESS: &[Motif] = &[
+    long_absence::MOTIF,
+    lone_restart::MOTIF,
+    stalled_reader::MOTIF,
+    cut_connections::MOTIF,
+    split_writes::MOTIF,
+    clock_jumps::MOTIF,
+    last_write::MOTIF,
+];
+
+/// Percentage of the episodes that have a coupled motif instead, in a system without a chief and in one with it.
+const COUPLED_EPISODES: [usize; 2] = [10, 40];
+
+/// The fewest and the most episodes of a scenario.
+const EPISODES: (u32, u32) = (3, 4);
 
 /// Then each of these joins, in this order, with its weight as a percentage. A weight may depend on what the plan has by then.
 const THROUGHOUT: &[Motif] = &[
@@ -96,6 +122,7 @@ pub(super) struct Draft<'a> {
     pub(super) mode: &'a ModeInfo,
     /// The scenario as its mode has read it.
     pub(super) setup: &'a Setup,
+    pub(super) pace: &'a Pace,
     pub(super) shape: Shape,
     pub(super) theme: Option<Theme>,
     pub(super) seed: u64,
@@ -104,12 +131,60 @@ pub(super) struct Draft<'a> {
 }
 
 impl Draft<'_> {
-    /// Adds the faults, steps and loads of some motifs.
-    pub(super) fn add_faults(&self, plan: &mut Plan) {
+    /// Adds the faults, steps and loads of some motifs. Returns the length of the fault phase, which episodes choose themselves.
+    pub(super) fn add_faults(&self, plan: &mut Plan) -> Span {
         let mut choices = self.rng("motifs");
+        if !self.shape.has_episodes {
+            self.add_to_phase(plan, &mut choices);
+            return self.setup.length;
+        }
+        let mut setup = self.setup.clone();
+        setup.length = self.add_episodes(plan, &mut choices);
+        let setup = &setup;
+        Draft { setup, ..*self }.add_to_phase(plan, &mut choices);
+        setup.length
+    }
+
+    /// Adds episodes, and returns their end. The last one is followed by the comparison with which the recovery begins.
+    fn add_episodes(&self, plan: &mut Plan, choices: &mut Rng) -> Span {
         let stage = &mut Stage::new(self, plan);
-        if let (Some(from), None) = (self.shape.coupled_from, self.shape.quiet_end) {
-            self.add_coupled(stage, from, &mut choices);
+        stage.window = Span::ZERO..Span::ZERO;
+        stage.rest(self.shape.coupled_from.unwrap_or_default());
+        let count = choices.between(EPISODES.0, EPISODES.1);
+        for episode in 1.. {
+            let share = COUPLED_EPISODES[usize::from(stage.chief().is_some())];
+            let coupled = choices
+                .often(share)
+                .then(|| choose(COUPLED, stage, choices));
+            let from = stage.now();
+            stage.window = from..from;
+            if let Some(motif) = coupled.flatten() {
+                stage.window.end = from + stage.beat * LEAST_BEATS;
+                self.play(motif, stage);
+            } else if let Some(motif) = choose(LEADERLESS, stage, choices) {
+                self.play(motif, stage);
+            }
+            stage.rest_until_calm();
+            // The steps of a file must fall into the fault phase.
+            if episode >= count && stage.now() >= self.setup.length {
+                break;
+            }
+            stage.compare();
+        }
+        if choices.often((last_power_loss::AFTER_COMPARISON.weight)(stage)) {
+            stage.compare();
+            self.play(&last_power_loss::AFTER_COMPARISON, stage);
+        }
+        stage.rest(Span::millis(1));
+        stage.now()
+    }
+
+    /// Adds motifs to a fault phase whose length is given.
+    fn add_to_phase(&self, plan: &mut Plan, choices: &mut Rng) {
+        let stage = &mut Stage::new(self, plan);
+        let is_coupled = !self.shape.has_episodes && self.shape.quiet_end.is_none();
+        if let Some(from) = self.shape.coupled_from.filter(|_| is_coupled) {
+            self.add_coupled(stage, from, choices);
         }
         stage.window = Span::ZERO..self.setup.length;
         for motif in THROUGHOUT {
@@ -151,10 +226,8 @@ impl Draft<'_> {
         for left in (1..=u64::from(count)).rev() {
             let rest = end - start.min(end);
             stage.window = start..start + if at_once { rest } else { rest / left };
-            let unused = COUPLED.iter().filter(|motif| !stage.has_played(motif.name));
-            let weights = Vec::from_iter(unused.map(|motif| (motif, (motif.weight)(stage))));
             let has_room = rest >= stage.beat || stage.plan.motifs.is_empty();
-            let Some(motif) = choices.weighted(&weights).filter(|_| has_room) else {
+            let Some(motif) = choose(COUPLED, stage, choices).filter(|_| has_room) else {
                 break;
             };
             self.play(motif, stage);
@@ -174,6 +247,13 @@ impl Draft<'_> {
                 .map(|lasts| SpanRange::new(fit(lasts.min), fit(lasts.max)));
         }
     }
+}
+
+/// One of these motifs that the plan does not have yet, by their weights.
+fn choose(motifs: &'static [Motif], stage: &Stage, choices: &mut Rng) -> Option<&'static Motif> {
+    let unused = motifs.iter().filter(|motif| !stage.has_played(motif.name));
+    let weights = Vec::from_iter(unused.map(|motif| (motif, (motif.weight)(stage))));
+    choices.weighted(&weights)
 }
 
 /// Aims all faults that can take data from a disk at one server, if the system allows only one to lose any.

@@ -36,6 +36,7 @@ fn play(stage: &mut Stage) {
                 at: from,
                 lasts: at.min(stage.setup.length) - from,
                 rate: "0/s".into(),
+                mix: None,
             });
         }
     }

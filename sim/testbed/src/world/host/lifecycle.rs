@@ -160,6 +160,7 @@ impl Environment<'_> {
         if slot < self.servers {
             self.log_progress(nodes, &[slot], false);
             self.spare_last_write();
+            self.disturb_comparison(nodes);
         }
         let machine = &mut self.machines[slot];
         machine.up = false;
@@ -232,6 +233,7 @@ impl Environment<'_> {
             self.add_to_digest(digest_tag::RESTART, slot as u32, incarnation);
             if slot < self.servers {
                 self.log_progress(nodes, &[slot], true);
+                self.disturb_comparison(nodes);
             }
             nodes.boot(self, slot);
             self.finish_boot(nodes, slot);
@@ -239,6 +241,7 @@ impl Environment<'_> {
             if slot >= self.servers && self.clients.workload.is_recovering() {
                 nodes.schedule(self.now, EnvEvent::CheckRecovery);
             }
+            self.resume_comparison(nodes);
         }
     }
 

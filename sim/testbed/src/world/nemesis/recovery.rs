@@ -49,15 +49,24 @@ impl Environment<'_> {
             self.heal(nodes, &recovering);
         }
         self.log_recovery(&recovering);
-        let replica_reads = nodes.replica_reads(self);
-        let (contract, workload) = (&self.setup.contract, &mut self.clients.workload);
-        workload.begin_recovery(&contract.final_reads, contract.spares_keys);
+        let contract = &self.setup.contract;
+        // The last comparison is the final reads.
+        let (final_reads, replica_reads) = match contract.converges_within {
+            Some(_) => (&[][..], Vec::new()),
+            None => (&contract.final_reads[..], nodes.replica_reads(self)),
+        };
+        let workload = &mut self.clients.workload;
+        workload.begin_recovery(final_reads, contract.spares_keys);
         workload.add_replica_reads(&replica_reads);
         for slot in (0..self.servers).filter(|slot| !recovering[*slot]) {
             self.give_up_operations_in(nodes, slot);
         }
         // Operations that are open now do not count for the recovery.
         self.clients.deadline = self.now + self.setup.recovery_timeout();
+        if recovering.contains(&false) {
+            self.disturb_comparison(nodes);
+        }
+        self.audit_by_comparison(nodes);
         nodes.schedule(self.now, EnvEvent::CheckRecovery);
         // While all operations wait for a replica to catch up, no other check samples its backlog.
         if nodes.backlog(self) > 0 {

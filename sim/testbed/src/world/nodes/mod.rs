@@ -19,7 +19,7 @@ mod watched;
 
 use netsplit::{
     Divergence, Effect, Input, InvariantViolation, LossyQueue, MachineEvent, Mode, NodeId, Now,
-    Outbox, Outcome, Process, Time,
+    OpKind, Outbox, Outcome, Process, Time,
 };
 
 use self::any_message::{AnyMessage, Boxes};
@@ -198,6 +198,9 @@ impl<M: Mode> Nodes<'_, M> {
         }
         let succeeded = matches!(outcome, Outcome::Ok(_));
         self.history.end(env.now, op, outcome);
+        if let Some(comparison) = env.clients.comparisons.of(&generated) {
+            self.history.mark_compared(op, comparison);
+        }
         if self.meter.is_some() {
             self.meter_response(env, env.ids[slot], op);
         }
@@ -379,6 +382,9 @@ impl<M: Mode> Processes for Nodes<'_, M> {
         let Some(request) = self.request(env, slot, &generated, servers) else {
             return;
         };
+        if env.setup.workload.kinds[generated.operation] != OpKind::Read {
+            env.note_write(generated.args.key);
+        }
         let id = env.ids[slot];
         let history = &mut self.history;
         let op = history.invoke_operation(env.now, id, generated.operation, request.clone());
@@ -441,6 +447,11 @@ impl<M: Mode> Processes for Nodes<'_, M> {
     fn replica_reads(&self, env: &Environment) -> Vec<(netsplit::kv::Key, Replica)> {
         let keys = self.scenario.workload.keys;
         replica_reads::all(&self.scenario.config, keys, &env.sound_servers())
+    }
+
+    fn compared_replicas(&self, env: &Environment) -> Vec<Replica> {
+        let reads = replica_reads::all(&self.scenario.config, 1, &env.sound_servers());
+        reads.into_iter().map(|(_, replica)| replica).collect()
     }
 
     fn has_closing_reads(&self) -> bool {

@@ -1,0 +1,123 @@
+//! The workload of a scenario with [episodes](super::episodes). It keeps the evidence: most keys are written only a few times.
+
+use netsplit::{OpKind, Span};
+use toml::{Table, Value};
+
+use super::Pace;
+use super::load_shape::{Load, LoadShape};
+use super::plan::{Plan, text};
+use crate::random::rng::Rng;
+use crate::scenario::Setup;
+
+/// Each server has so many clients, so that its writes overlap, and a burst is possible.
+const CLIENTS_OF_A_SERVER: u32 = 3;
+const MOST_CLIENTS: u32 = 15;
+
+/// The keys of a workload that writes each only a few times. Each comparison reads all that were written.
+const KEYS: [u32; 3] = [48, 96, 256];
+
+/// Percentage of the scenarios with values of very different sizes, and of the others with a small window for streams.
+const SIZES: usize = 45;
+const SMALL_WINDOW: usize = 35;
+
+/// The sizes that such a scenario has in any case, and those of which it has one. They lie beyond the usual sizes of a packet and of buffers.
+const SMALL_SIZES: [&str; 3] = ["100B", "600B", "5KiB"];
+const LARGE_SIZES: [u64; 4] = [9 << 10, 20 << 10, 70 << 10, 300 << 10];
+
+/// With this window a few dozen small messages fill a stream, so that a burst reaches the queue before it. Programs have the
+/// buffers of a kernel in any case.
+const SMALL_WINDOW_BYTES: u64 = 4 << 10;
+
+/// A link must be able to carry all data so many times within the bound on convergence, or a correct system could miss that.
+const COPIES: u64 = 8;
+/// The bytes of a key with a small value, in a message.
+const RECORD_BYTES: u64 = 200;
+
+/// Gives a plan its shape and its workload. `setup` has the workload of the system's own file.
+pub(super) fn apply(plan: &mut Plan, setup: &Setup, pace: &Pace, seed: u64) {
+    let (workload, rng) = (&setup.workload, &mut Rng::of("lasting load", seed));
+    let takes_more_keys = usize::from(pace.takes_more_keys || workload.keys >= KEYS[2]);
+    let weights = [
+        (LoadShape::WrittenOnce, 3 * takes_more_keys),
+        (LoadShape::FewWrites, 5 * takes_more_keys),
+        (LoadShape::Usual, 2),
+    ];
+    let shape = rng.weighted(&weights).unwrap_or_default();
+    let puts_per_key = match shape {
+        LoadShape::WrittenOnce => Some(1),
+        LoadShape::FewWrites => Some(rng.between(2, 4)),
+        _ => None,
+    };
+    let servers = setup.servers.len() as u32;
+    let load = Load {
+        // A file has a single writer on purpose.
+        clients: match workload.clients - workload.readers {
+            1 => workload.clients,
+            _ => (servers * CLIENTS_OF_A_SERVER)
+                .min(MOST_CLIENTS)
+                .max(workload.clients),
+        },
+        readers: workload.readers,
+        keys: puts_per_key.map_or(workload.keys, |_| rng.one(&KEYS)),
+        faster: 1,
+    };
+    plan.shape = Some(shape);
+    let settings = &mut plan.settings;
+    load.set(settings, "40/s".to_owned());
+    settings.set(&["workload", "puts_per_key"], puts_per_key.map(Value::from));
+    settings.set(&["workload", "mix"], Some(mix(setup, rng).into()));
+
+    let carries = |window: u64, bytes_of_key: u64| {
+        let trips = (u64::from(load.keys) * bytes_of_key * COPIES).div_ceil(window);
+        let round_trip = (setup.network.latency.usual_max(Span::secs(1)) * 2).max(Span::micros(1));
+        Some(round_trip * trips) <= setup.contract.converges_within
+    };
+    // Half of the values have one of the sizes, so one in eight has the large one.
+    let fits = |large: &u64| carries(setup.network.window.into(), large / 8 + (1 << 10));
+    let large = Vec::from_iter(LARGE_SIZES.into_iter().filter(fits));
+    let is_free = |path: [&str; 2]| settings.at(&path).is_none();
+    if pace.takes_any_value
+        && !large.is_empty()
+        && is_free(["workload", "other_values"])
+        && rng.often(SIZES)
+    {
+        let large = format!(
+            "{}KiB",
+            rng.one(&large[large.len().saturating_sub(2)..]) >> 10
+        );
+        let sizes = Vec::from_iter(SMALL_SIZES.into_iter().chain([&*large]));
+        settings.set(&["workload", "other_values"], Some(sizes.into()));
+    } else if is_free(["network", "window"])
+        && !setup.contract.hosts_programs
+        && is_free(["workload", "other_values"])
+        && carries(
+            SMALL_WINDOW_BYTES,
+            RECORD_BYTES + u64::from(workload.value_bytes),
+        )
+        && rng.often(SMALL_WINDOW)
+    {
+        let window = text(format!("{}KiB", SMALL_WINDOW_BYTES >> 10));
+        settings.set(&["network", "window"], window);
+    }
+}
+
+/// The operations of the file, with weights that suit episodes.
+fn mix(setup: &Setup, rng: &mut Rng) -> Table {
+    let (workload, mut mix) = (&setup.workload, Table::new());
+    for ((name, kind), weight) in setup
+        .operations
+        .iter()
+        .zip(&workload.kinds)
+        .zip(&workload.mix)
+    {
+        let weight = match kind {
+            OpKind::Read => rng.one(&[2, 4]),
+            _ if *weight == 0 => continue,
+            _ if name == "put" => 6,
+            OpKind::Admin => 1,
+            _ => rng.one(&[1, 2, 3, 4]),
+        };
+        mix.insert(name.to_string(), weight.into());
+    }
+    mix
+}
