@@ -144,8 +144,8 @@ impl Sim {
         self
     }
 
-    /// Requires that the replicas agree, this long after the faults have ended, and again this long after further writes. Each key is
-    /// read at every server for that. Until then a read may be stale, but must return what some client has written.
+    /// Requires that the replicas agree this long after the last fault and the last write. Each key is then read at every server. Until
+    /// then a read may be stale, but must return what some client has written.
     ///
     /// For a [`workload`](Sim::workload) of sets or counters it is the time until their final reads, by default 10 s.
     pub fn converges_within(mut self, time: Duration) -> Sim {

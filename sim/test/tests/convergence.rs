@@ -2,19 +2,19 @@
 
 #[path = "replica.rs"]
 #[expect(clippy::unwrap_used, reason = "it is the code of a tutorial")]
-mod replica;
+pub(crate) mod replica;
 
 use netsplit_test::time::sleep;
 use netsplit_test::{self as rt, Sim, millis, secs};
 
 use self::replica::{Replica, ask};
 
-async fn get(server: String, key: String) -> std::io::Result<Option<String>> {
+pub(crate) async fn get(server: String, key: String) -> std::io::Result<Option<String>> {
     let value = ask(&format!("{server}:8080"), &format!("get {key}")).await?;
     Ok(Some(value).filter(|it| !it.is_empty()))
 }
 
-async fn put(server: String, key: String, value: String) -> std::io::Result<String> {
+pub(crate) async fn put(server: String, key: String, value: String) -> std::io::Result<String> {
     ask(&format!("{server}:8080"), &format!("put {key} {value}")).await
 }
 

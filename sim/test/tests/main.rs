@@ -2,6 +2,7 @@
 
 mod claims;
 mod clusters;
+mod comparisons;
 mod convergence;
 mod escapes;
 mod failures;

@@ -6,9 +6,10 @@
 use netsplit::{OpKind, Span};
 use toml::{Table, Value};
 
-use super::is_fault_free;
+use super::capacity::Capacity;
 use super::plan::PlannedLoad;
 use super::stage::Stage;
+use super::{SHARED_STARTS, is_fault_free};
 use crate::random::rng::Rng;
 use crate::scenario::Setup;
 
@@ -27,6 +28,14 @@ const LONGEST_WORK: Span = Span::millis(1500);
 
 /// The period that a system without any known timer is taken to have.
 const ASSUMED_TIMER: Span = Span::secs(5);
+
+/// The latency and the time of a sync in each of the shared starts. A fast network leaves room for bursts.
+pub(super) const DELAYS: [[&str; 2]; SHARED_STARTS as usize] = [
+    ["100us..1ms", "2ms..10ms"],
+    ["100us..1ms", "200us..1ms"],
+    ["100us..1ms", "1ms..3ms"],
+    ["1ms..5ms", "200us..1ms"],
+];
 
 /// Whether the scenario of a seed has episodes.
 pub(super) fn is_chosen(setup: &Setup, seed: u64) -> bool {
@@ -70,6 +79,7 @@ impl Stage<'_> {
     }
 
     fn add_load(&mut self, lasts: Span, rate: u32, mix: Option<Table>) {
+        let rate = Capacity::of(self.setup, self.pace).rate(rate, lasts);
         let (at, rate) = (self.now(), format!("{rate}/s"));
         self.window.end = at + lasts;
         match self.plan.loads.last_mut() {
@@ -160,5 +170,99 @@ impl Stage<'_> {
     pub(super) fn part_of(&mut self, whole: Span, least: u32, most: u32) -> Span {
         let hundredths = u64::from(self.rng.between(least, most));
         Span::millis((whole * hundredths / 100).as_nanos() / 1_000_000)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+    use crate::generate::{Pace, ScenarioGenerator, survivable};
+    use crate::kv_mode::KvMode;
+    use crate::load::LoadInterval;
+    use crate::scenario::{ModeInfo, Source};
+
+    const BOUND: Span = Span::secs(4);
+    const TIMER: Span = Span::secs(10);
+
+    /// The scenarios with episodes among those of 150 seeds, each with its parts.
+    fn scenarios(servers: u32, survives: &[&str]) -> Vec<(Setup, Vec<String>)> {
+        let mode = ModeInfo::of::<KvMode>();
+        let text = format!(
+            "mode = 'kv'\nnodes = {servers}\nseeds = '0..1'\nduration = '8s'\nexpect.beyond_fault_model = true\n\
+             workload = {{ clients = 3, rate = '10/s', keys = 2, mix = {{ put = 1 }} }}"
+        );
+        let read = |source: &Source| mode.read(source);
+        let mut file = read(&Source::new("file.toml", text)).unwrap();
+        file.contract.converges_within = Some(BOUND);
+        let pace = Pace {
+            start: Some(Span::millis(50)),
+            takes_more_keys: true,
+            takes_any_value: true,
+            timers: vec![Span::millis(100), TIMER],
+            ..Pace::default()
+        };
+        let scenario = |seed| {
+            let generator = ScenarioGenerator::of_file(mode.clone(), &file, survives, seed);
+            generator.unwrap().paced(&pace).read(&read).unwrap()
+        };
+        Vec::from_iter(
+            (0..150)
+                .filter(|seed| is_chosen(&file, *seed))
+                .map(scenario),
+        )
+    }
+
+    fn under_all_faults(servers: u32) -> Vec<(Setup, Vec<String>)> {
+        scenarios(servers, &survivable(&ModeInfo::of::<KvMode>()))
+    }
+
+    #[test]
+    fn small_systems_and_few_faults_give_valid_scenarios() {
+        for servers in [1, 2, 3] {
+            assert!(under_all_faults(servers).len() > 100);
+            for survives in ["pause", "crash"] {
+                assert!(scenarios(servers, &[survives]).len() > 100);
+            }
+        }
+    }
+
+    #[test]
+    fn episodes_have_every_shape_and_motif_that_fits() {
+        let all = under_all_faults(3);
+        let sized = all.iter().filter(|it| it.0.largest_value() > 8 << 10);
+        assert!(sized.count() > 30);
+        let parts = BTreeSet::from_iter(all.into_iter().flat_map(|(_, parts)| parts));
+        let motifs = "long absence, restart while cut off, stalled reader, writes on both sides, clock jumps, last write, \
+            last power loss, handover";
+        let shapes = ["keys written once", "keys written a few times", "usual"];
+        let motifs = motifs.split(", ").map(|it| format!("motif {it}"));
+        for part in motifs.chain(shapes.map(|it| format!("shape {it}"))) {
+            assert!(parts.contains(&part), "{part}");
+        }
+    }
+
+    #[test]
+    fn long_absence_outlasts_the_longest_timer() {
+        for (setup, parts) in under_all_faults(3) {
+            let is_long = setup.faults.iter().any(|it| it.duration.min > TIMER);
+            assert!(is_long || !parts.contains(&"motif long absence".to_owned()));
+        }
+    }
+
+    #[test]
+    fn replicas_are_compared_before_the_last_power_loss() {
+        let mut all = under_all_faults(3);
+        all.retain(|(_, parts)| parts.contains(&"motif last power loss".to_owned()));
+        assert!(all.len() > 10);
+        for (setup, _) in all {
+            let (last, others) = setup.faults.split_last().unwrap();
+            let calm_from = others.iter().map(|it| it.at.max + it.duration.max).max();
+            assert!(calm_from.unwrap_or_default() + BOUND < last.at.min);
+            let silence = setup.workload.phases.last().unwrap();
+            assert_eq!(silence.interval, LoadInterval::Quiet);
+            assert!(silence.until.since(silence.from) > BOUND);
+        }
     }
 }

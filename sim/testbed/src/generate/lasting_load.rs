@@ -1,9 +1,10 @@
 //! The workload of a scenario with [episodes](super::episodes). It keeps the evidence: most keys are written only a few times.
 
-use netsplit::{OpKind, Span};
+use netsplit::OpKind;
 use toml::{Table, Value};
 
 use super::Pace;
+use super::capacity::Capacity;
 use super::load_shape::{Load, LoadShape};
 use super::plan::{Plan, text};
 use crate::random::rng::Rng;
@@ -28,8 +29,6 @@ const LARGE_SIZES: [u64; 4] = [9 << 10, 20 << 10, 70 << 10, 300 << 10];
 /// buffers of a kernel in any case.
 const SMALL_WINDOW_BYTES: u64 = 4 << 10;
 
-/// A link must be able to carry all data so many times within the bound on convergence, or a correct system could miss that.
-const COPIES: u64 = 8;
 /// The bytes of a key with a small value, in a message.
 const RECORD_BYTES: u64 = 200;
 
@@ -48,7 +47,7 @@ pub(super) fn apply(plan: &mut Plan, setup: &Setup, pace: &Pace, seed: u64) {
         LoadShape::FewWrites => Some(rng.between(2, 4)),
         _ => None,
     };
-    let servers = setup.servers.len() as u32;
+    let (servers, capacity) = (setup.servers.len() as u32, Capacity::of(setup, pace));
     let load = Load {
         // A file has a single writer on purpose.
         clients: match workload.clients - workload.readers {
@@ -58,7 +57,7 @@ pub(super) fn apply(plan: &mut Plan, setup: &Setup, pace: &Pace, seed: u64) {
                 .max(workload.clients),
         },
         readers: workload.readers,
-        keys: puts_per_key.map_or(workload.keys, |_| rng.one(&KEYS)),
+        keys: puts_per_key.map_or(workload.keys, |_| capacity.keys(rng.one(&KEYS))),
         faster: 1,
     };
     plan.shape = Some(shape);
@@ -67,13 +66,10 @@ pub(super) fn apply(plan: &mut Plan, setup: &Setup, pace: &Pace, seed: u64) {
     settings.set(&["workload", "puts_per_key"], puts_per_key.map(Value::from));
     settings.set(&["workload", "mix"], Some(mix(setup, rng).into()));
 
-    let carries = |window: u64, bytes_of_key: u64| {
-        let trips = (u64::from(load.keys) * bytes_of_key * COPIES).div_ceil(window);
-        let round_trip = (setup.network.latency.usual_max(Span::secs(1)) * 2).max(Span::micros(1));
-        Some(round_trip * trips) <= setup.contract.converges_within
-    };
+    let carries =
+        |window, bytes_of_key: u64| capacity.carries(u64::from(load.keys) * bytes_of_key, window);
     // Half of the values have one of the sizes, so one in eight has the large one.
-    let fits = |large: &u64| carries(setup.network.window.into(), large / 8 + (1 << 10));
+    let fits = |large: &u64| carries(None, large / 8 + (1 << 10));
     let large = Vec::from_iter(LARGE_SIZES.into_iter().filter(fits));
     let is_free = |path: [&str; 2]| settings.at(&path).is_none();
     if pace.takes_any_value
@@ -91,7 +87,7 @@ pub(super) fn apply(plan: &mut Plan, setup: &Setup, pace: &Pace, seed: u64) {
         && !setup.contract.hosts_programs
         && is_free(["workload", "other_values"])
         && carries(
-            SMALL_WINDOW_BYTES,
+            Some(SMALL_WINDOW_BYTES),
             RECORD_BYTES + u64::from(workload.value_bytes),
         )
         && rng.often(SMALL_WINDOW)

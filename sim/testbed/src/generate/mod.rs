@@ -25,6 +25,7 @@
 
 mod bandwidth;
 mod black_box;
+mod capacity;
 mod clocks;
 mod edges;
 mod episodes;

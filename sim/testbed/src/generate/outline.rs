@@ -14,7 +14,7 @@ use super::option_lines::{lines_of, set_option};
 use super::plan::{Plan, text};
 use super::scale::Scale;
 use super::theme::Themed;
-use super::{Overrides, Pace, ScenarioGenerator, clocks, edges, hot_key};
+use super::{Overrides, Pace, ScenarioGenerator, clocks, edges, episodes, hot_key};
 use crate::name::Class;
 use crate::random::rng::Rng;
 use crate::scenario::ModeInfo;
@@ -225,7 +225,10 @@ fn environment(mode: &ModeInfo, rng: &mut Rng, limited: Option<&Limited>, shape:
     if rng.often(20) {
         line(format!("zones = {}", rng.between(2, 3)));
     }
-    let latency = rng.one(mode.generator.latencies);
+    let mut latency = rng.one(mode.generator.latencies).to_owned();
+    if shape.has_episodes {
+        latency = quoted(rng.one(&episodes::DELAYS)[0]).to_string();
+    }
     line(format!("\n[network]\nlatency = {latency}"));
     if let Some(limited) = limited {
         line(limited.network.join("\n"));

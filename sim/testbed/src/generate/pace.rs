@@ -4,6 +4,7 @@ use netsplit::Span;
 
 use crate::name::Name;
 use crate::random::rng::Rng;
+use crate::setup::latency::Latency;
 
 /// A scenario has room for so many failovers, unless that makes it [`MOST_TIMES_LONGER`] than it would be.
 const FAILOVERS: u64 = 16;
@@ -20,6 +21,8 @@ pub struct Pace {
     pub(crate) failover: Option<Span>,
     /// The same until clients are served again. Those that wait for the lost server have to time out first.
     pub(crate) outage: Option<Span>,
+    /// The latency between its servers, if its own settings give one.
+    pub(crate) latency: Option<Latency>,
     /// The roles that servers have while nothing fails.
     pub(crate) roles: Vec<Name>,
     /// One that a single server has.

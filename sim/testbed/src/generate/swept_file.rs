@@ -197,7 +197,12 @@ impl SweptFile {
     pub(super) fn plan(&self, mut mode: ModeInfo, pace: &Pace, seed: u64) -> Plan {
         let mut document = self.document.with_faults(Vec::new());
         let (mut setup, mut rng) = (self.setup.clone(), Rng::of("start", seed));
-        let delays = self.choose_start(&mut document, seed, &mut rng);
+        let keeps_load = keeps_load(&document, &setup);
+        let has_episodes = !keeps_load && episodes::is_chosen(&setup, seed);
+        let mut delays = self.choose_start(&mut document, seed, &mut rng);
+        if setup.contract.converges_within.is_some() {
+            delays = episodes::DELAYS[(seed % SHARED_STARTS) as usize];
+        }
         vary_delays(&mut document, &mut setup, &mode, delays);
         if document.at(&["expect", "violated"]).is_some() {
             document.set(&["expect", "violated"], None);
@@ -206,7 +211,6 @@ impl SweptFile {
         let seeds = format!("{seed}..{}", seed.saturating_add(1));
         document.set(&["seeds"], text(seeds));
         let (calm, duration) = pace.times(setup.length);
-        let keeps_load = keeps_load(&document, &setup);
         let mut plan = Plan {
             path: path_of(&mode, seed),
             origin: match &setup.source.path {
@@ -230,7 +234,7 @@ impl SweptFile {
         let duration =
             duration.max(calm + setup.expect.unavailable_with_majority.unwrap_or_default() * 2);
         let mut choices = Rng::of("shape", seed);
-        let shape = if !keeps_load && episodes::is_chosen(&setup, seed) {
+        let shape = if has_episodes {
             vary_clocks(&mut plan.settings, &mut setup, &mode, seed);
             lasting_load::apply(&mut plan, &setup, pace, seed);
             Shape {
@@ -244,14 +248,7 @@ impl SweptFile {
         move_steps(&mut plan.settings, calm..duration, &mut choices);
         // Faults see one client, and count from the end of the calm start.
         (setup.length, setup.workload.clients) = (duration - calm, 1);
-        let victim = choose_victim(&mode, &setup, &mut rng);
-        mode.facts.only_without_power = self.one_loses_power.then_some(victim);
-        mode.facts.loses_data = Some(victim);
-        let has_links =
-            (fault_kinds::possible(&mode, &setup).iter()).any(|kind| kind.key == "partition");
-        if has_links && choices.often(WITHOUT_RESTARTS) {
-            mode.facts.excluded_faults.extend(RESTARTS);
-        }
+        self.limit_faults(&mut mode, &setup, [&mut rng, &mut choices]);
         let draft = Draft {
             mode: &mode,
             setup: &setup,
@@ -266,6 +263,18 @@ impl SweptFile {
         give_ids(&mut plan);
         plan.pace = pace.story();
         plan.delayed(calm)
+    }
+
+    /// Chooses the one server that may lose data, and whether any may restart.
+    fn limit_faults(&self, mode: &mut ModeInfo, setup: &Setup, [rng, choices]: [&mut Rng; 2]) {
+        let victim = choose_victim(mode, setup, rng);
+        mode.facts.only_without_power = self.one_loses_power.then_some(victim);
+        mode.facts.loses_data = Some(victim);
+        let has_links =
+            (fault_kinds::possible(mode, setup).iter()).any(|kind| kind.key == "partition");
+        if has_links && choices.often(WITHOUT_RESTARTS) {
+            mode.facts.excluded_faults.extend(RESTARTS);
+        }
     }
 
     /// The latency and the time of a sync. Scenarios that share a start have the same.

@@ -104,6 +104,8 @@ impl Probe<'_> {
             failover: None,
             outage: None,
             origin: run.origin.since(Time::ZERO),
+            latency: (self.document.at(&["network", "latency"]))
+                .map(|_| self.setup.network.latency),
             chief: chief.map(|it| it.0.clone()),
             roles: roles
                 .iter()

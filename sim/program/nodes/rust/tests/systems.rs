@@ -175,14 +175,14 @@ fn roles_and_events_come_from_the_log() {
 fn servers_that_share_nothing_do_not_agree() {
     let agree = ("\"linearizable\"", "\"replicas_agree\"");
     let folder = store(&[("nodes = 1", "nodes = 2"), agree]);
-    folder.expect(RUN, 1, &["the servers end with different values"]);
+    folder.expect(RUN, 1, &["the replicas differ"]);
 }
 
-fn replicas_with_many_keys_are_convicted_only_after_their_time_to_converge() {
+fn replicas_with_many_keys_are_convicted_right_after_their_time_to_converge() {
     let agree = ("\"linearizable\"", "\"replicas_agree\"\nconvergence = '3s'");
     let folder = store(&[("nodes = 1", "nodes = 2"), ("keys = 2", "keys = 64"), agree]);
-    // The fault phase ends at 2 s. The recovery may take 5 s, and convergence 3 s more.
-    folder.expect(RUN, 1, &["replicas_agree at 10."]);
+    // The fault phase ends at 2 s. The time that a recovery may take is not added to the bound.
+    folder.expect(RUN, 1, &["replicas_agree at 5.0"]);
 }
 
 fn durable_sees_a_loss_of_the_only_key_before_it_is_overwritten() {
@@ -546,7 +546,7 @@ pub(crate) fn all() -> Vec<Trial> {
         trace_shows_requests_syncs_and_logs_and_payloads_on_request,
         roles_and_events_come_from_the_log,
         servers_that_share_nothing_do_not_agree,
-        replicas_with_many_keys_are_convicted_only_after_their_time_to_converge,
+        replicas_with_many_keys_are_convicted_right_after_their_time_to_converge,
         durable_sees_a_loss_of_the_only_key_before_it_is_overwritten,
         named_guarantee_that_judges_nothing_is_unknown_unless_accepted,
         server_that_leaves_unasked_makes_the_run_unknown,
