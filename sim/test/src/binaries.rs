@@ -101,6 +101,10 @@ pub(crate) fn options(class: &Table, mode: &TestMode) -> Table {
     };
     Table::from_iter([
         ("guarantees".to_owned(), guarantees.into()),
+        (
+            "durable_writes".to_owned(),
+            (!chosen.has_volatile_writes).into(),
+        ),
         ("workload".to_owned(), chosen.workload.into()),
         (
             "consistency_models".to_owned(),

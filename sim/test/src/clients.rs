@@ -42,6 +42,7 @@ impl Clients {
     pub(crate) fn operations(&self, options: &Options) -> Vec<&'static str> {
         let is_done = |name: &&str| match self {
             _ if options.names_workload() || ["get", "put"].contains(name) => true,
+            Clients::Kv(clients) if *name == "delete" => clients.delete.is_some(),
             Clients::Kv(clients) => *name == "cas" && clients.cas.is_some(),
             Clients::Ready(table) => table.contains_key(*name),
             Clients::Workload(_) => true,
@@ -114,7 +115,7 @@ impl Clients {
     pub(crate) async fn serve(
         &self,
         (me, servers): (NodeId, &[String]),
-        patience: Duration,
+        (patience, names_servers): (Duration, bool),
         mut operations: Operations<Planned>,
     ) {
         let own = (me.number() as usize - 1) % servers.len();
@@ -137,6 +138,7 @@ impl Clients {
                 asked = own;
             }
             let server = named.map_or_else(|| servers[asked].clone(), |it| hosts().name(it));
+            let answerer = names_servers.then(|| hosts().resolve(&server).first().copied());
             let outcome = timeout(patience, self.ask(server, call))
                 .await
                 .ok()
@@ -151,7 +153,10 @@ impl Clients {
                 .0
                 .learn(place, call, ended);
             match outcome {
-                Some(Outcome::Ok(response)) => operation.ok(response),
+                Some(Outcome::Ok(mut response)) => {
+                    response.name_server(answerer.flatten());
+                    operation.ok(response);
+                }
                 // A `cas` that has not written says nothing against its server.
                 Some(_) if call.is_cas() => operation.failed(),
                 outcome => {

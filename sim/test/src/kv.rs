@@ -13,6 +13,7 @@ pub(crate) struct KvClients {
     pub(crate) get: Call<(), Option<String>>,
     pub(crate) put: Call<String, ()>,
     pub(crate) cas: Option<Call<(Option<String>, String), bool>>,
+    pub(crate) delete: Option<Call<(), ()>>,
 }
 
 /// The digits of its name, filled up to its size. A size that is too small for them follows them after an `s`.
@@ -46,20 +47,22 @@ impl KvClients {
                     .await?
                     .as_deref()
                     .map(value);
-                Response::Found {
-                    value: found.map(|it| it.name).into(),
-                    bytes: found.map_or(0, |it| it.bytes),
-                }
+                let bytes = found.map_or(0, |it| it.bytes);
+                Response::found(found.map(|it| it.name).into(), bytes)
             }
             (Request::Put(key, new), _) => {
                 (self.put)(server, key.to_string(), text(new)).await?;
-                Response::Done
+                Response::DONE
             }
             (Request::Cas(key, old, new), Some(cas)) => {
                 match cas(server, key.to_string(), (old.map(text), text(new))).await? {
-                    true => Response::Done,
+                    true => Response::DONE,
                     false => return Some(Outcome::Failed),
                 }
+            }
+            (Request::Delete(key), _) if let Some(delete) = &self.delete => {
+                delete(server, key.to_string(), ()).await?;
+                Response::DONE
             }
             (request, _) => panic!("the clients have no function for `{request}`"),
         };

@@ -12,7 +12,7 @@ use netsplit_testbed::scenario::document::{Document, merge};
 use netsplit_testbed::scenario::{ModeInfo, OperationInfo, Scenario, ScenarioError, Vocabulary};
 use netsplit_testbed::{AnyMode, Source};
 use netsplit_workloads::Limits;
-use netsplit_workloads::calls::{Choice, Observers, REPLICAS_AGREE};
+use netsplit_workloads::calls::{Choice, LAST_WRITE_WINS, Observers, REPLICAS_AGREE};
 use toml::{Table, Value};
 
 use crate::clients::Clients;
@@ -52,6 +52,7 @@ pub(crate) struct Plan {
     /// The name of their workload; empty for keys with values.
     pub(crate) workload: String,
     pub(crate) guarantees: Option<Vec<String>>,
+    pub(crate) durable_writes: Option<bool>,
     pub(crate) consistency_models: Vec<String>,
     pub(crate) convergence: Option<Duration>,
     pub(crate) reported: Reported,
@@ -126,7 +127,8 @@ impl Plan {
         };
         let mut names = (self.guarantees.clone())
             .unwrap_or_else(|| usual.iter().map(ToString::to_string).collect());
-        if self.convergence.is_some() && names.iter().all(|it| it != REPLICAS_AGREE) {
+        let has_bound = |name: &String| [REPLICAS_AGREE, LAST_WRITE_WINS].contains(&&**name);
+        if self.convergence.is_some() && !names.iter().any(has_bound) {
             names.push(REPLICAS_AGREE.to_owned());
         }
         names
@@ -211,6 +213,7 @@ impl TestMode {
             is_scripted: self.plan.body.is_some(),
             workload: self.plan.workload.clone(),
             guarantees: self.plan.guarantees(),
+            has_volatile_writes: self.plan.durable_writes == Some(false),
             consistency_models: self.plan.consistency_models.clone(),
             convergence_ms: self.plan.convergence.unwrap_or(CONVERGENCE).as_millis() as u64,
         }

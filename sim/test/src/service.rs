@@ -115,6 +115,8 @@ pub(crate) struct Options {
     pub(crate) is_scripted: bool,
     pub(crate) workload: String,
     pub(crate) guarantees: Vec<String>,
+    /// Whether a crash of its server may lose an acknowledged write.
+    pub(crate) has_volatile_writes: bool,
     pub(crate) consistency_models: Vec<String>,
     /// Time from the recovery to the final reads, if reads may be stale.
     pub(crate) convergence_ms: u64,
@@ -127,6 +129,10 @@ impl Choice for Options {
 
     fn guarantees(&self) -> Vec<&str> {
         self.guarantees.iter().map(String::as_str).collect()
+    }
+
+    fn durable_writes(&self) -> bool {
+        !self.has_volatile_writes
     }
 
     fn consistency_models(&self) -> Vec<String> {
@@ -199,16 +205,22 @@ impl Service for Planned {
                 Some(_) => node.servers.clone(),
                 None => node.servers_of(&plan.classes[0].0),
             };
+            // Only a comparison of replicas binds the functions of the user to the server that they are given.
+            let names_servers = node
+                .options
+                .checked_guarantees()
+                .contains(&calls::REPLICAS_AGREE);
             return clients
-                .serve((node.id(), &asked), plan.patience(), operations)
+                .serve(
+                    (node.id(), &asked),
+                    (plan.patience(), names_servers),
+                    operations,
+                )
                 .await;
         }
         // The client of a test exists through a workload, which it need not do.
         while let Some(operation) = operations.next().await {
-            operation.ok(Response::Found {
-                value: None::<u64>.into(),
-                bytes: 0,
-            });
+            operation.ok(Response::found(None::<u64>.into(), 0));
         }
     }
 

@@ -2,7 +2,7 @@
 
 use netsplit_testbed::faults::{self, PACKET_FAULTS};
 use netsplit_testbed::performance::PerformanceBounds;
-use netsplit_workloads::calls::GUARANTEES;
+use netsplit_workloads::calls::{GUARANTEES, LAST_WRITE_WINS};
 use netsplit_workloads::{CheckOptions, Workload, find_generated};
 
 use crate::clients::Clients;
@@ -80,6 +80,12 @@ impl Plan {
             return Err(
                 "`guarantees` and `converges_within` need clients: call `kv_clients`".to_owned(),
             );
+        }
+        let mut named = self.guarantees.iter().flatten();
+        if self.durable_writes.is_some() && named.all(|name| name != LAST_WRITE_WINS) {
+            return Err(format!(
+                "`durable_writes` has no effect without `{LAST_WRITE_WINS}`: name that in `guarantees`"
+            ));
         }
         if !self.consistency_models.is_empty()
             && !find_generated(&self.workload).is_ok_and(Workload::has_transactions)

@@ -102,9 +102,9 @@ impl Sim {
         G: Future<Output = Result<Option<String>, E1>> + 'static,
         P: Future<Output = Result<T, E2>> + 'static,
     {
-        let cas = match self.plan.clients.take() {
-            Some(Clients::Kv(clients)) => clients.cas,
-            _ => None,
+        let (cas, delete) = match self.plan.clients.take() {
+            Some(Clients::Kv(clients)) => (clients.cas, clients.delete),
+            _ => (None, None),
         };
         self.plan.workload.clear();
         self.plan.clients = Some(Clients::Kv(KvClients {
@@ -117,6 +117,7 @@ impl Sim {
                 Box::pin(async { future.await.ok().map(drop) })
             }),
             cas,
+            delete,
         }));
         self
     }
@@ -144,6 +145,28 @@ impl Sim {
         self
     }
 
+    /// Lets those clients delete too. `delete` takes a server and a key. It must succeed also if the key is absent.
+    ///
+    /// # Panics
+    /// Before [`kv_clients`](Sim::kv_clients).
+    #[track_caller]
+    pub fn kv_delete<D, T, E>(
+        mut self,
+        delete: impl Fn(String, String) -> D + Send + Sync + 'static,
+    ) -> Sim
+    where
+        D: Future<Output = Result<T, E>> + 'static,
+    {
+        let Some(Clients::Kv(clients)) = &mut self.plan.clients else {
+            panic!("call `kv_clients` before `kv_delete`");
+        };
+        clients.delete = Some(Box::new(move |server, key, ()| {
+            let future = delete(server, key);
+            Box::pin(async { future.await.ok().map(drop) })
+        }));
+        self
+    }
+
     /// Requires that the replicas agree, this long after the faults have ended, and again this long after further writes. Each key is
     /// read at every server for that. Until then a read may be stale, but must return what some client has written.
     ///
@@ -153,10 +176,19 @@ impl Sim {
         self
     }
 
-    /// What the clients of keys check, of `linearizable`, `durable`, `no_phantom_reads` and `replicas_agree`. Default: the first two, or
-    /// with [`converges_within`](Sim::converges_within) the last two.
+    /// What the clients of keys check, of `linearizable`, `durable`, `no_phantom_reads`, `replicas_agree` and `last_write_wins`.
+    /// Default: the first two, or with [`converges_within`](Sim::converges_within) the next two.
+    ///
+    /// `last_write_wins` includes `replicas_agree`. Under both, the functions of the clients must ask only the server that they are given.
     pub fn guarantees(mut self, names: &[&str]) -> Sim {
         self.plan.guarantees = Some(names.iter().map(ToString::to_string).collect());
+        self
+    }
+
+    /// Whether an acknowledged write must survive a crash of its server, under the [guarantee](Sim::guarantees) `last_write_wins`.
+    /// Default: `true`. A store that answers before it syncs, or has no disk, says `false`.
+    pub fn durable_writes(mut self, are_durable: bool) -> Sim {
+        self.plan.durable_writes = Some(are_durable);
         self
     }
 

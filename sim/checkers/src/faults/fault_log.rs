@@ -12,6 +12,7 @@
 //! A window ends with its fault. The effects that outlast a fault, such as connections that have to be opened again,
 //! take a time that each mode states and that the checkers add.
 
+mod disk_losses;
 mod excuses;
 mod windows;
 
@@ -20,6 +21,7 @@ use std::fmt;
 use netsplit::sorted::SharedSort;
 use netsplit::{NodeId, SortedMap, SortedSet, Span, Time};
 
+use self::disk_losses::DiskLosses;
 pub use self::excuses::Cause;
 use self::excuses::Excuses;
 use self::windows::Windows;
@@ -52,6 +54,7 @@ pub struct FaultLog {
     disturbances: Windows,
     crashes: SortedMap<NodeId, Vec<Time>>,
     graceful_stops: SortedMap<NodeId, Vec<Time>>,
+    disk_losses: DiskLosses,
     client_restarts: SortedMap<NodeId, Vec<Time>>,
     /// When each client sent a message that the network duplicated.
     duplicates: SortedMap<NodeId, Vec<Time>>,
@@ -214,6 +217,7 @@ impl FaultLog {
     /// Logs that a server crashed and lost its memory. It has a fault until [`FaultLog::restarted`].
     pub fn crashed(&mut self, server: NodeId, at: Time) {
         self.crashes.entry(server).or_default().push(at);
+        self.disk_losses.crashed(server, at);
         self.change(Scope::Node(server), Cause::Down, |it| it.begin(at));
     }
 

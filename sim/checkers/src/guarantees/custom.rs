@@ -63,7 +63,7 @@ impl Checker for Custom {
         Judged::all(run.counted as usize)
     }
 
-    fn shows_loss(&self, histories: &mut CheckerHistories<'_>) -> bool {
+    fn shows_loss(&self, histories: &mut CheckerHistories<'_>, _: &FaultLog) -> bool {
         self.is_eventual && Findings::from((self.judge)(histories.history, true)).is_violated()
     }
 

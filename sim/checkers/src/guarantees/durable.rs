@@ -55,7 +55,7 @@ impl Checker for Durable {
         judged(histories.calls(&self.0))
     }
 
-    fn shows_loss(&self, histories: &mut CheckerHistories<'_>) -> bool {
+    fn shows_loss(&self, histories: &mut CheckerHistories<'_>, _: &FaultLog) -> bool {
         check(histories.calls(&self.0)).is_violated()
     }
 

@@ -26,11 +26,12 @@ pub(crate) mod bounded_staleness;
 mod custom;
 pub(crate) mod durable;
 pub(crate) mod exactly_once;
-pub(crate) mod last_write_wins;
+pub mod last_write_wins;
 mod linearizable;
 pub mod membership;
 pub(crate) mod monotonic;
 mod needless_refusals;
+mod newest_wins;
 pub(crate) mod no_phantom_reads;
 pub(crate) mod presence;
 pub(crate) mod promptness;
@@ -87,7 +88,7 @@ pub(crate) trait Checker: Send + Sync {
     fn controls(&self) -> &'static [NegativeControl];
 
     /// Whether the history would show a lost write if it ended here.
-    fn shows_loss(&self, _: &mut CheckerHistories<'_>) -> bool {
+    fn shows_loss(&self, _: &mut CheckerHistories<'_>, _: &FaultLog) -> bool {
         false
     }
 
@@ -139,8 +140,9 @@ fn checker_of<P: Protocol>(guarantee: &Guarantee<P>) -> Box<dyn Checker> {
         Guarantee::UniqueIds(view) => Box::new(unique_ids::UniqueIds(AnyView::new(view))),
         Guarantee::SessionOrder { view, strong } =>
             Box::new(session_guarantees::SessionOrder { view: AnyView::new(view), strong: AnyView::new(strong) }),
-        Guarantee::NewestWins { view, settles } => Box::new(last_write_wins::LastWriteWins { view: AnyView::new(view), settles }),
-        Guarantee::LastWriteWins { view, .. } => Box::new(no_phantom_reads::NoPhantomReads(AnyView::new(view))),
+        Guarantee::NewestWins { view, settles } => Box::new(newest_wins::NewestWins { view: AnyView::new(view), settles }),
+        Guarantee::LastWriteWins { view, durable_writes } =>
+            Box::new(last_write_wins::LastWriteWins { view: AnyView::new(view), durable_writes }),
         Guarantee::ReadYourWrites { view, direct, through, recovery } =>
             bounded(AnyView::new(view), read_your_writes::Bounds { direct, through, recovery }),
         Guarantee::Limited { view, rate, burst, lag, recovery } =>

@@ -65,7 +65,8 @@ fn missing_servers(calls: &[Call]) -> Option<&'static str> {
     let mut answered = calls.iter().filter(|call| call.response.is_some());
     let unnamed = answered.try_fold(0, |count, call| call.server.is_none().then_some(count + 1))?;
     (unnamed >= MANY_RESPONSES).then_some(
-        "no response names its server, so nothing was checked: set `KvCall::server` in the view, which `kv::view` does not",
+        "no response names its server, so nothing was checked: set `KvCall::server` in the view, which `kv::view` does not. \
+         A client program must send each operation to one server only",
     )
 }
 

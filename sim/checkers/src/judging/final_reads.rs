@@ -3,6 +3,7 @@
 use netsplit::kv::{Key, Value};
 use netsplit::{LogOp, OpArgs, OpKind};
 
+use crate::fault_log::FaultLog;
 use crate::history::{AnyHistory, Exchange, Payload};
 use crate::profile::{CheckedOperations, Property};
 use crate::{CheckerHistories, Checkers, Declared};
@@ -43,12 +44,12 @@ pub fn choose(
     chosen
 }
 
-/// Whether a history would violate `durable`, or a custom guarantee about the final state, if it ended here.
-pub fn show_loss(checkers: &Checkers, history: AnyHistory<'_>) -> bool {
+/// Whether a history would violate `durable`, `last_write_wins`, or a custom guarantee about the final state, if it ended here.
+pub fn show_loss(checkers: &Checkers, history: AnyHistory<'_>, faults: &FaultLog) -> bool {
     let mut histories = CheckerHistories::new(history, true);
     checkers
         .iter()
-        .any(|declared| declared.checker.shows_loss(&mut histories))
+        .any(|declared| declared.checker.shows_loss(&mut histories, faults))
 }
 
 /// Whether the response to a read shows all that a guarantee needs of the final state of its key.

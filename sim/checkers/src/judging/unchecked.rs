@@ -17,6 +17,8 @@ pub enum Requirement {
     UndisturbedKey,
     /// Sessions that do not expire before all servers know them.
     LongerTtl,
+    /// A comparison of the replicas that must show a write.
+    ComparedWrite,
     /// A read after a crashed client was down so long, at a time without faults.
     DeadClient(Span),
     /// So much time without a fault of a server.
@@ -30,7 +32,7 @@ pub enum Requirement {
 impl Requirement {
     /// Whether the run lacked only a time in which the bound applies: without faults, or without queues.
     pub fn is_time(self) -> bool {
-        !matches!(self, Self::LongerTtl | Self::Options)
+        !matches!(self, Self::LongerTtl | Self::ComparedWrite | Self::Options)
     }
 }
 
@@ -41,6 +43,7 @@ impl fmt::Display for Requirement {
             Self::Sample => write!(f, "{FEWEST} operations undisturbed by the start, by operators and by faults, also those of clients: raise `duration` or `rate`"),
             Self::UndisturbedKey => f.write_str("a request long enough after timeouts of its key and after faults of its clients: raise `duration` or `keys`"),
             Self::LongerTtl => f.write_str("a time to live above the replication delay plus twice the largest error of a clock: raise it under [options]"),
+            Self::ComparedWrite => f.write_str("a comparison of the replicas after an acknowledged write that no fault excuses: raise `duration` or `rate`"),
             Self::DeadClient(span) => write!(f, "a read after a crashed client was down for {span}, long enough after faults: raise `duration`, and `for` of the crash"),
             Self::FaultFree(span) => write!(f, "more than {span} without faults, those under [network] included: raise `duration`, or end the faults sooner"),
             Self::NoQueues => f.write_str("unlimited bandwidth and no processing costs: test it in a scenario without these"),

@@ -10,7 +10,7 @@ use indicatif::ProgressBar;
 use miette::Report;
 use netsplit_report::output::lock;
 use netsplit_testbed::modes;
-use netsplit_testbed::run::{CONSEQUENCES, Run, Runnable};
+use netsplit_testbed::run::{Run, Runnable};
 use netsplit_testbed::scenario::Source;
 use netsplit_testbed::world::runtime::{Backend, on_fresh_thread};
 
@@ -109,10 +109,7 @@ impl Shown {
     fn in_run(run: &Run, expected: &[&str]) -> Option<Shown> {
         let names = run.violations.iter().map(|found| found.broken);
         let (named, others): (Vec<_>, Vec<_>) = names.partition(|name| expected.contains(name));
-        let is_consequence = |name: &&str| {
-            !expected.is_empty()
-                && (CONSEQUENCES.contains(name) || run.tested.is_also_violated(name))
-        };
+        let is_consequence = |name: &&str| !expected.is_empty() && run.is_consequence(name);
         match (named.is_empty(), others.is_empty()) {
             (true, true) => None,
             (false, true) => Some(Shown::Expected),

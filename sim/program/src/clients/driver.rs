@@ -115,7 +115,7 @@ impl Driven {
                         false => Answer::Done(value),
                     }
                 }
-                Outcome::Ok(Response::Done) => Answer::Done(Datum::Nil),
+                Outcome::Ok(Response::Done { .. }) => Answer::Done(Datum::Nil),
                 Outcome::Failed => Answer::Failed,
                 _ => Answer::Unknown,
             };

@@ -35,6 +35,8 @@ pub(crate) struct Effects {
     pub(crate) wake_in: Option<Span>,
     /// The beginning of the last request.
     pub(crate) sent: Option<String>,
+    /// The server to which it has sent that request, if the client knows it.
+    pub(crate) receiver: Option<NodeId>,
     pub(crate) answer: Option<(Answer, String)>,
     /// Whether the operation has ended without a response.
     pub(crate) is_unanswered: bool,

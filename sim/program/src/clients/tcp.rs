@@ -196,6 +196,7 @@ impl Tcp {
         let existing = self.connection_to(peer).filter(|_| !is_subscription);
         let id = existing.unwrap_or_else(|| self.connect(peer, is_subscription, io));
         if let Some((op, _)) = io.open {
+            io.effects.receiver = Some(peer.0);
             let earlier = self.open_exchange(io);
             self.exchange = Some(Exchange {
                 op,

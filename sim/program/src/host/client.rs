@@ -74,6 +74,8 @@ pub(crate) struct Client {
     asked: NodeId,
     /// The same, if that operation is for no other.
     named_server: Option<NodeId>,
+    /// The server that has got the last request of that operation, if its client tells.
+    receiver: Option<NodeId>,
     /// An operation that waits for the start of the servers.
     held: Option<(OpId, Request)>,
     open: Option<(OpId, Call)>,
@@ -157,6 +159,8 @@ impl Client {
             self.server = self.next_own_server(run);
         }
         (self.asked, self.named_server) = (server.unwrap_or(self.server), server);
+        self.receiver = None;
+        self.links.receivers.clear();
         run.evidence.begin(&call);
         self.open = Some((op, call));
         if !system.client.is_driver {
@@ -213,6 +217,7 @@ impl Client {
         if let Some(sent) = effects.sent.take() {
             self.sent = sent;
         }
+        self.receiver = effects.receiver.or(self.receiver);
         if let Some((answer, text)) = effects.answer.take() {
             self.finish(run, (answer, text), &effects, out);
         }
@@ -291,6 +296,9 @@ impl Client {
                 _ if self.system.client.is_driver => {}
                 _ => self.back_off(run, &asked(), &text, effects, out),
             }
+            if let Outcome::Ok(response) = &mut outcome {
+                response.name_server(self.answerer());
+            }
             out.respond(*op, outcome);
         }
         if run.evidence.ends_trial() {
@@ -307,9 +315,18 @@ impl Client {
             .copied()
             .unwrap_or_default();
         run.evidence.end(call, (self.asked, life), response);
-        if let Response::Found { value, bytes } = response {
+        if let Response::Found { value, bytes, .. } = response {
             *bytes = size.unwrap_or_else(|| run.evidence.size(value));
         }
+    }
+
+    /// The server that has answered its operation. A program or a driver may ask other servers than the one that it is told. So there
+    /// the answerer is known only if no second server has got any bytes.
+    fn answerer(&self) -> Option<NodeId> {
+        let receivers = &self.links.receivers;
+        let only = receivers.first().filter(|_| receivers.len() == 1);
+        self.receiver
+            .or(only.copied().filter(|node| !node.is_client()))
     }
 
     /// Waits, and turns to another server.
@@ -440,6 +457,7 @@ impl Process for Client {
             turns: 0,
             asked: own_server(&system, me),
             named_server: None,
+            receiver: None,
             held: None,
             open: None,
             look: None,

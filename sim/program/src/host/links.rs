@@ -3,7 +3,7 @@
 //! A stream has no ports. They pass beside it, in [`Run::dials`], and so does a refusal: a connection takes one round trip, as
 //! with TCP. What exceeds the credit of a stream waits here, as in a send buffer.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::hash::Hash;
 use std::net::SocketAddrV4;
 
@@ -43,6 +43,8 @@ pub(super) struct Links {
     links: BTreeMap<StreamId, Link>,
     streams: BTreeMap<(Owner, ConnectionId), StreamId>,
     draws: Stream,
+    /// The nodes to which bytes were sent. A client clears it at each operation.
+    pub(super) receivers: BTreeSet<NodeId>,
 }
 
 impl Links {
@@ -52,6 +54,7 @@ impl Links {
             links: BTreeMap::new(),
             streams: BTreeMap::new(),
             draws,
+            receivers: BTreeSet::new(),
         }
     }
 
@@ -122,6 +125,7 @@ impl Links {
                     let (node, to) = (run.node_at(*to.ip()), to.port());
                     let payload = run.payload(bytes);
                     if let Some(node) = node {
+                        self.receivers.insert(node);
                         out.send(node, Message::Datagram { from, to, payload });
                     }
                 }
@@ -139,6 +143,7 @@ impl Links {
         let Link { waiting, peer, .. } = self.links.get_mut(&stream)?;
         if let Segment::Data(bytes) = &segment {
             trace_bytes(true, *peer, bytes);
+            self.receivers.insert(*peer);
         }
         match (waiting.back_mut(), segment) {
             (Some(Segment::Data(earlier)), Segment::Data(bytes)) => earlier.extend(bytes),

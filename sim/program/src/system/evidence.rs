@@ -69,7 +69,10 @@ impl Examples {
         if is_telling || self.last.get(call.name).is_none_or(|it| !it.0) {
             self.last.insert(call.name, (is_telling, text));
         }
-        if matches!(outcome, Outcome::Ok(Response::Done | Response::Accepted)) {
+        if matches!(
+            outcome,
+            Outcome::Ok(Response::Done { .. } | Response::Accepted)
+        ) {
             self.held = new.clone();
         }
     }
@@ -117,7 +120,7 @@ impl Evidence {
 
     /// Takes the response of a server.
     pub(crate) fn end(&mut self, call: &Call, server: Life, response: &Response) {
-        let is_done = matches!(response, Response::Done | Response::Accepted);
+        let is_done = matches!(response, Response::Done { .. } | Response::Accepted);
         if call.returns_value() || is_done && counts(call) {
             self.succeeded.insert(call.name);
         }

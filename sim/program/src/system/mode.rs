@@ -189,6 +189,13 @@ fn validate(options: &Options) -> Result<(), (&'static str, String)> {
             "leave it out: it is for the workloads list-append and rw-register".to_owned(),
         ));
     }
+    if !options.durable_writes && !options.guarantees().contains(&calls::LAST_WRITE_WINS) {
+        return Err((
+            "durable_writes",
+            "leave it out, or add `last_write_wins` to `guarantees`: it changes no other guarantee"
+                .to_owned(),
+        ));
+    }
     check_survives(&ModeInfo::of::<System>(), &options.survives.names())
         .map_err(|help| ("survives", help))?;
     let spans = [

@@ -14,9 +14,11 @@ use crate::values::Words;
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct Options {
-    /// What the system guarantees. For keys with values: `linearizable`, `durable`, `no_phantom_reads`, `replicas_agree`.
-    /// Or one of `eventual_set` and `eventual_counter`.
+    /// What the system guarantees. For keys with values: `linearizable`, `durable`, `no_phantom_reads`, `replicas_agree`,
+    /// `last_write_wins`. Or one of `eventual_set` and `eventual_counter`.
     pub(crate) guarantees: Words,
+    /// Whether an acknowledged write must survive a crash of its server, under `last_write_wins`.
+    pub(crate) durable_writes: bool,
     /// A workload with a guarantee of its own, such as `list-append`, in place of `guarantees`.
     pub(crate) workload: String,
     /// The consistency models that transactions satisfy, by Elle's names. Default: what an SQL database promises at its `isolation`, or
@@ -231,6 +233,7 @@ impl Default for Options {
     fn default() -> Options {
         Options {
             guarantees: Words::default(),
+            durable_writes: true,
             workload: String::new(),
             consistency_models: Words::default(),
             lease: netsplit_workloads::Limits::default().lease,

@@ -26,6 +26,10 @@ impl Choice for Options {
         self.guarantees.names()
     }
 
+    fn durable_writes(&self) -> bool {
+        self.durable_writes
+    }
+
     fn consistency_models(&self) -> Vec<String> {
         let promised =
             promised_model(&self.client.keys).filter(|_| self.consistency_models.is_empty());

@@ -1,6 +1,6 @@
 //! Hints that a setting of the scenario may be the cause of an unexpected violation.
 
-use netsplit::Violation;
+use netsplit::{Span, Time, Violation};
 
 use crate::setup::Setup;
 use netsplit_checkers::fault_log::FaultLog;
@@ -19,7 +19,25 @@ pub(super) fn add(setup: &Setup, log: &FaultLog, violations: &mut [Violation]) {
             slow_flushes(setup, first.broken),
         ];
         first.notes.extend(hints.into_iter().flatten());
+        for violation in violations {
+            let hint = lost_conflict(setup, log, violation);
+            violation.notes.extend(hint);
+        }
     }
+}
+
+/// `durable` lets the later write in real time win. A store whose replicas only converge need not, if its servers cannot tell which that is.
+fn lost_conflict(setup: &Setup, log: &FaultLog, violation: &Violation) -> Option<String> {
+    let has = |name| setup.checkers.iter().any(|checker| checker.name == name);
+    let only_converges = has("replicas_agree") && !has("linearizable");
+    let (from, until) = (Time::ZERO, violation.at);
+    let may_misorder =
+        log.was_partitioned(from, until) || log.clock_skew_in(from, until) > Span::ZERO;
+    (violation.broken == "durable" && only_converges && may_misorder).then(|| {
+        "`durable` demands that the later write wins, also if clocks are wrong or servers are separated. \
+         If the store settles conflicts by timestamps, check `last_write_wins` in its place"
+            .to_owned()
+    })
 }
 
 /// Clocks left the fault model. Validation sees one fault at a time, but their errors add up.

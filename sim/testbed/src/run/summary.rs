@@ -117,6 +117,19 @@ fn warnings(scenario: &dyn Runnable, runs: &[Run]) -> Vec<String> {
     of_file.chain(of_runs).collect()
 }
 
+impl Run {
+    /// Whether a scenario that shows its expected violation need not name this one.
+    pub fn is_consequence(&self, violated: &str) -> bool {
+        let is_named = |name| {
+            let mut all = self.tested.guarantees.iter();
+            all.any(|count| count.name == name && count.is_named)
+        };
+        let is_implied =
+            violated == "replicas_agree" && is_named("last_write_wins") && !is_named(violated);
+        CONSEQUENCES.contains(&violated) || self.tested.is_also_violated(violated) || is_implied
+    }
+}
+
 impl Summary {
     /// Sums up runs. If they are complete, with all seeds of the file, the expectations over all seeds are checked too.
     pub fn of(scenario: &dyn Runnable, runs: &[Run], is_complete: bool) -> Summary {
@@ -195,9 +208,7 @@ impl Summary {
             .filter(|it| !expected.contains(&it.broken))
         {
             let name = violation.broken;
-            match shows_expected
-                && (CONSEQUENCES.contains(&name) || run.tested.is_also_violated(name))
-            {
+            match shows_expected && run.is_consequence(name) {
                 true => self.tested.add_violation(violation),
                 false => broken.push(violation.to_string()),
             }

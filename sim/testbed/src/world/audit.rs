@@ -98,7 +98,7 @@ impl Environment<'_> {
         let is_last = from >= end;
         // Replicas that still differ have lost nothing yet. If they stay so, the recovery fails.
         let has_diverged = is_last && nodes.check_convergence(self).is_err();
-        if !nodes.audit_shows_loss(is_last && !has_diverged) || has_diverged {
+        if !nodes.audit_shows_loss(self, is_last && !has_diverged) || has_diverged {
             (self.clients.audit, self.clients.audit_took) = (Audit::Over, took);
             self.clients.deadline = self.now + begun.left;
             nodes.schedule(self.clients.deadline, EnvEvent::RecoveryDeadline);

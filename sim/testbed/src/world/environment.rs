@@ -151,7 +151,7 @@ pub(crate) trait Processes {
     fn closing_reads(&mut self, env: &Environment) -> Vec<Replica>;
     /// Whether the reads of an [audit](super::audit) violate a guarantee about the final state. They stay the final reads of the
     /// history only if they do, and are the last.
-    fn audit_shows_loss(&mut self, is_last: bool) -> bool;
+    fn audit_shows_loss(&mut self, env: &Environment, is_last: bool) -> bool;
     /// Checks that the replicas have converged.
     ///
     /// # Errors

@@ -20,15 +20,19 @@ impl<P: Protocol<Request = Request, Response = Response>> Calling for P {}
 /// The guarantee that the servers end with the same values.
 pub const REPLICAS_AGREE: &str = "replicas_agree";
 
+/// The guarantee that the servers keep the newest write of each key. It implies [`REPLICAS_AGREE`], whose reads show a lost write.
+pub const LAST_WRITE_WINS: &str = "last_write_wins";
+
 /// The workload whose guarantees have checkers of their own, which also see the faults.
 const STORE: &str = "kv";
 
 /// Each name under `guarantees`, and the workload that it stands for.
-pub const GUARANTEES: [(&str, &str); 6] = [
+pub const GUARANTEES: [(&str, &str); 7] = [
     ("linearizable", STORE),
     ("durable", STORE),
     ("no_phantom_reads", STORE),
     (REPLICAS_AGREE, STORE),
+    (LAST_WRITE_WINS, STORE),
     ("eventual_set", "g-set"),
     ("eventual_counter", "g-counter"),
 ];
@@ -47,6 +51,16 @@ pub trait Choice {
 
     /// The consistency models that its transactions satisfy; none for the strongest.
     fn consistency_models(&self) -> Vec<String>;
+
+    /// Whether an acknowledged write must survive a crash of its server, under [`LAST_WRITE_WINS`].
+    fn durable_writes(&self) -> bool;
+
+    /// The names of the guarantees, and of those that they imply.
+    fn checked_guarantees(&self) -> Vec<&str> {
+        let mut names = self.guarantees();
+        names.extend(names.contains(&LAST_WRITE_WINS).then_some(REPLICAS_AGREE));
+        names
+    }
 
     /// Whether it has a name in place of guarantees.
     fn names_workload(&self) -> bool {
@@ -74,7 +88,7 @@ pub trait Choice {
 
     /// Whether the final reads wait for `convergence`.
     fn allows_stale_reads(&self) -> bool {
-        let names = self.guarantees();
+        let names = self.checked_guarantees();
         match self.names_workload() {
             true => self.workload().has_final_reads(),
             false => names.contains(&REPLICAS_AGREE) || !names.contains(&"linearizable"),
@@ -123,15 +137,17 @@ fn rules(options: &impl Choice) -> CheckOptions {
 
 /// Real servers name no revisions, so only values are compared.
 pub fn kv_view(request: &Request, response: Option<&Response>) -> Option<KvCall> {
+    let server = response.and_then(Response::server);
     let response = match response {
         None | Some(Response::Accepted) => None,
         Some(Response::Found { value, bytes, .. }) => {
             Some(kv::Response::Found(sized(value, *bytes), Revision(0)))
         }
-        Some(Response::Done) => Some(kv::Response::Written(Revision(0))),
+        Some(Response::Done { .. }) => Some(kv::Response::Written(Revision(0))),
         Some(_) => return None,
     };
-    Some(KvCall::new(request.call()?.stored()?, response))
+    let call = KvCall::new(request.call()?.stored()?, response);
+    Some(KvCall { server, ..call })
 }
 
 /// The same with each `cas` that says only that it did not match.
@@ -150,6 +166,10 @@ pub fn built_in<P: Calling>(options: &impl Choice) -> Vec<Guarantee<P>> {
         Guarantee::Linearizable(view_with_mismatches),
         Guarantee::Durable(kv_view),
         Guarantee::Genuine(kv_view),
+        Guarantee::LastWriteWins {
+            view: kv_view,
+            durable_writes: options.durable_writes(),
+        },
     ];
     let names = options.guarantees();
     all.into_iter()
@@ -160,7 +180,7 @@ pub fn built_in<P: Calling>(options: &impl Choice) -> Vec<Guarantee<P>> {
 /// The others. Those about the state on which the replicas end read every key at every server with one of the `asked` letters, or at
 /// all if there are none.
 pub fn custom<P: Calling>(options: &impl Choice, asked: &[char]) -> Vec<CustomGuarantee<P>> {
-    let names = options.guarantees();
+    let names = options.checked_guarantees();
     let check = rules(options);
     let of_guarantee = |&(name, workload): &(&'static str, &str)| match name {
         REPLICAS_AGREE => {

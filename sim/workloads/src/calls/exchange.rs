@@ -22,13 +22,18 @@ pub enum Request {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum Response {
     /// A write is done.
-    Done,
+    Done {
+        /// The server that has answered, if that is certain.
+        server: Option<NodeId>,
+    },
     /// What an operation has returned. To a `cas` it says that nothing was written.
     Found {
         /// The result.
         value: Datum,
         /// The size of the value of a register.
         bytes: u32,
+        /// The server that has answered, if that is certain.
+        server: Option<NodeId>,
     },
     /// The server has taken a write, and does not say whether it is done. The client is served, and the outcome is unknown.
     Accepted,
@@ -36,6 +41,35 @@ pub enum Response {
     Mismatch,
     /// A command has failed, for this reason.
     Refused(String),
+}
+
+impl Response {
+    /// That a write is done, from no server yet.
+    pub const DONE: Response = Response::Done { server: None };
+
+    /// What an operation has returned, from no server yet.
+    pub fn found(value: Datum, bytes: u32) -> Response {
+        Response::Found {
+            value,
+            bytes,
+            server: None,
+        }
+    }
+
+    /// The server that has answered, if the response has a result and names it.
+    pub fn server(&self) -> Option<NodeId> {
+        match self {
+            Response::Done { server } | Response::Found { server, .. } => *server,
+            _ => None,
+        }
+    }
+
+    /// Names the server that has answered.
+    pub fn name_server(&mut self, answerer: Option<NodeId>) {
+        if let Response::Done { server } | Response::Found { server, .. } = self {
+            *server = answerer;
+        }
+    }
 }
 
 /// The source of the operations of a workload.
@@ -135,7 +169,7 @@ impl Request {
             .filter(|it| it.workload.keys == Keys::Required)?;
         let value = match response {
             Response::Found { value, bytes, .. } => sized(value, *bytes),
-            Response::Done => sized(call.values().1, call.bytes),
+            Response::Done { .. } => sized(call.values().1, call.bytes),
             _ => return None,
         };
         Some((kv::Key(call.op.key? as u32), value))
@@ -163,11 +197,11 @@ impl Request {
 pub fn outcome(call: &Call, answer: Answer) -> Result<Outcome<Response>, String> {
     let found = |value| {
         let value = understood(call, with_steps(&call.op.value, value))?;
-        Ok::<_, String>(Response::Found { value, bytes: 0 })
+        Ok::<_, String>(Response::found(value, 0))
     };
     Ok(Outcome::Ok(match answer {
         Answer::Done(value) if call.returns_value() => found(value)?,
-        Answer::Done(_) => Response::Done,
+        Answer::Done(_) => Response::DONE,
         Answer::Accepted => Response::Accepted,
         Answer::Mismatch(Some(value)) => found(value)?,
         Answer::Mismatch(None) => Response::Mismatch,
@@ -257,7 +291,7 @@ fn number_in(text: &str) -> Datum {
 pub(super) fn seen<'a>(request: &'a Request, response: Option<&'a Response>) -> Option<Seen<'a>> {
     let call = request.call()?;
     let outcome = match response {
-        Some(Response::Done) => Outcome::Ok(&Datum::Nil),
+        Some(Response::Done { .. }) => Outcome::Ok(&Datum::Nil),
         Some(Response::Found { value, .. }) if !call.is_cas() => Outcome::Ok(value),
         Some(Response::Found { .. } | Response::Mismatch) => Outcome::Failed,
         _ => Outcome::Unknown,
@@ -285,11 +319,13 @@ impl fmt::Display for Response {
         match self {
             Response::Found { value, .. } if value.is_nil() => f.write_str("found nothing"),
             Response::Found { value, .. } => write!(f, "found {}", value.in_words()),
-            Response::Done => f.write_str("done"),
+            Response::Done { .. } => f.write_str("done"),
             Response::Accepted => f.write_str("accepted"),
             Response::Mismatch => f.write_str("no match"),
             Response::Refused(why) => write!(f, "refused: {why}"),
-        }
+        }?;
+        self.server()
+            .map_or(Ok(()), |server| write!(f, " at {server}"))
     }
 }
 

@@ -7,8 +7,8 @@ mod observers;
 
 pub use self::call::{Answer, Call, PADDING, sized};
 pub use self::choice::{
-    Calling, Choice, GUARANTEES, REPLICAS_AGREE, built_in, check_choice, custom, kv_view,
-    operations,
+    Calling, Choice, GUARANTEES, LAST_WRITE_WINS, REPLICAS_AGREE, built_in, check_choice, custom,
+    kv_view, operations,
 };
 pub use self::exchange::{Calls, Request, Response, outcome, steps};
 pub use self::observers::{Look, Observers};

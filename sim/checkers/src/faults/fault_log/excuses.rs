@@ -5,7 +5,7 @@
 
 use std::borrow::Cow;
 
-use netsplit::{ServerFault, SortedMap, SortedSet, Span, Time};
+use netsplit::{NodeId, ServerFault, SortedMap, SortedSet, Span, Time};
 
 use super::{FaultLog, Scope, Windows};
 
@@ -118,6 +118,14 @@ impl FaultLog {
     pub(crate) fn periods_by_cause(&self) -> impl Iterator<Item = (Scope, Cause, Period)> {
         let all = self.excuses.by_cause.iter();
         all.flat_map(|(&(scope, cause), it)| it.times.iter().map(move |it| (scope, cause, *it)))
+    }
+
+    /// Returns true if a server was down, or broken for good, at some instant of a span.
+    pub(crate) fn was_absent(&self, server: NodeId, from: Time, until: Time) -> bool {
+        [Cause::Down, Cause::Broken].into_iter().any(|cause| {
+            let windows = self.excuses.by_cause.get(&(Scope::Node(server), cause));
+            windows.is_some_and(|windows| windows.overlap(from, until))
+        })
     }
 
     /// Periods in which the running servers may not have been enough to make progress.

@@ -93,7 +93,7 @@ impl Client {
                 if let Request::Command(name, named) = request {
                     run.release(&name, &named);
                 }
-                out.respond(op, Outcome::Ok(Response::Done));
+                out.respond(op, Outcome::Ok(Response::DONE));
             }
             (Some((op, _)), Some(_)) => {
                 let last = log.lines().last().unwrap_or_default().trim();

@@ -1,8 +1,8 @@
 //! Logs faults for the checkers ([`FaultLog`](netsplit_checkers::fault_log::FaultLog)): affected nodes and links, and clock errors.
 
-use netsplit::{NodeId, SortedSet};
+use netsplit::{MachineEvent, NodeId, SortedSet};
 
-use crate::faults::FaultAction;
+use crate::faults::{CrashKind, DiskFault, FaultAction, Order};
 use crate::world::environment::{Environment, Processes};
 use crate::world::net::network::pairs;
 use netsplit_checkers::fault_log::{Cause, Scope};
@@ -57,6 +57,22 @@ impl Environment<'_> {
                 self.log_progress(nodes, &resumed, true);
             }
             _ => self.log_progress(nodes, &[], true),
+        }
+    }
+
+    /// Logs a fault that begins, if it can take synced data from the disks of its targets.
+    pub(super) fn log_disk_damage(&mut self, fault: usize, targets: &[usize]) {
+        let fault = &self.schedule.faults[fault];
+        let order = fault.kind.operation().map(|operation| &operation.order);
+        for server in targets.iter().map(|slot| self.ids[*slot]) {
+            match (&fault.action, order) {
+                (FaultAction::Disk(DiskFault::LyingFsync), _) => self.log.disk_lies(server),
+                (FaultAction::Down(CrashKind::Wipe | CrashKind::Corrupt), _)
+                | (_, Some(Order::Restart(MachineEvent::Damage { .. }))) => {
+                    self.log.disk_damaged(server, self.now)
+                }
+                _ => {}
+            }
         }
     }
 

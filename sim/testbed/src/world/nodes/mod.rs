@@ -452,10 +452,11 @@ impl<M: Mode> Processes for Nodes<'_, M> {
         replica_reads::closing(config, clients, &mut self.history, &mut self.follow_ups)
     }
 
-    fn audit_shows_loss(&mut self, is_last: bool) -> bool {
+    fn audit_shows_loss(&mut self, env: &Environment, is_last: bool) -> bool {
         let shows_loss = netsplit_checkers::final_reads::show_loss(
             &self.scenario.checkers,
             self.history.erased(),
+            &env.log,
         );
         if !(shows_loss && is_last) {
             self.history.unmark_final_reads();

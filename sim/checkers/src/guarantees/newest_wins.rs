@@ -1,4 +1,5 @@
-//! Last write wins: at the end of the run, every server returns the newest acknowledged write of a key, or a newer one.
+//! Last write wins, by revisions: at the end of the run, every server returns the newest acknowledged write of a key, or a newer one.
+//! [`last_write_wins`](super::last_write_wins) is the checker for a store without revisions.
 //!
 //! The last read of each key must return a revision at least as new as every acknowledged write that its server must
 //! have received. If it finds nothing, the newest of these writes must be a delete or have expired. Gets read, and so
@@ -32,12 +33,12 @@ use netsplit::{NodeId, Span, Time};
 use super::prelude::*;
 use crate::history::kv_calls::{KeyCalls, by_key};
 
-pub(crate) struct LastWriteWins {
+pub(crate) struct NewestWins {
     pub(crate) view: AnyView<KvCall>,
     pub(crate) settles: Span,
 }
 
-impl Checker for LastWriteWins {
+impl Checker for NewestWins {
     fn profile(&self) -> CheckerProfile {
         let observations =
             CheckedOperations::Store(self.view.clone(), |call| call.observed().is_some());
