@@ -88,7 +88,7 @@ impl Environment<'_> {
                 let left = self.clients.deadline.max(self.now).since(self.now);
                 self.begin_audit_round(Begun { at: self.now, left });
             }
-            Audit::Comparing if nodes.audit_shows_loss(true) => {
+            Audit::Comparing if nodes.audit_shows_loss(self, true) => {
                 let since = self.now.since(self.phase_end());
                 (self.clients.converged, self.over) = (Some(since - self.clients.audit_took), true);
                 return false;
