@@ -88,7 +88,7 @@ impl Environment<'_> {
                 let left = self.clients.deadline.max(self.now).since(self.now);
                 self.begin_audit_round(Begun { at: self.now, left });
             }
-            Audit::Comparing if nodes.audit_shows_loss(true) => {
+            Audit::Comparing if nodes.audit_shows_loss(self, true) => {
                 let since = self.now.since(self.phase_end());
                 (self.clients.converged, self.over) = (Some(since - self.clients.audit_took), true);
                 return false;
@@ -116,7 +116,7 @@ impl Environment<'_> {
         let is_last = from >= end;
         // Replicas that still differ have lost nothing yet. If they stay so, the recovery fails.
         let has_diverged = is_last && nodes.check_convergence(self).is_err();
-        if !nodes.audit_shows_loss(is_last && !has_diverged) || has_diverged {
+        if !nodes.audit_shows_loss(self, is_last && !has_diverged) || has_diverged {
             (self.clients.audit, self.clients.audit_took) = (Audit::Over, took);
             self.clients.deadline = self.now + begun.left;
             nodes.schedule(self.clients.deadline, EnvEvent::RecoveryDeadline);
