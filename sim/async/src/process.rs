@@ -204,7 +204,7 @@ impl<S: Service> AsyncProcess<S> {
             Input::Fired(Wakeup::Written) | Input::Resolved(_) | Input::Failed(_) => {}
         }
         let now = system.time();
-        system.timers.fire(now);
+        system.timers.fire(now, S::on_timeout);
         executor.end_delays(now);
         true
     }

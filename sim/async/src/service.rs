@@ -143,6 +143,10 @@ pub trait Service: Sized + 'static {
         FaultModel::default()
     }
 
+    /// Learns that a sleep or a timeout of this length has ended in the process that takes a step. It must not call that process.
+    #[doc(hidden)]
+    fn on_timeout(_length: Span) {}
+
     /// Role of a server, by the state that it [`expose`](crate::expose)s. Default: none.
     fn role(_server: &AsyncProcess<Self>) -> Option<Role> {
         None

@@ -113,13 +113,13 @@ impl Future for Sleep {
                     true => now + TICK,
                     false => system.timers.postpone_overdue(now)?,
                 };
-                return Some(system.timers.insert(later, cx.waker()));
+                return Some(system.timers.insert(later, cx.waker(), now));
             }
             if let Some(timer) = timer {
                 system.timers.update(timer, cx.waker());
                 return Some(timer);
             }
-            Some(system.timers.insert(deadline, cx.waker()))
+            Some(system.timers.insert(deadline, cx.waker(), now))
         });
         if self.timer.is_none() {
             Poll::Ready(())

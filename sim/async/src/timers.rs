@@ -16,7 +16,8 @@ pub(crate) type TimerKey = (Time, u64);
 
 #[derive(Default)]
 pub(crate) struct Timers {
-    waiting: BTreeMap<TimerKey, Waker>,
+    /// Each with the time at which it was set.
+    waiting: BTreeMap<TimerKey, (Waker, Time)>,
     last: u64,
     /// Last instant at which a sleep began behind its deadline, and the number of such sleeps at that instant.
     overdue: (Time, u32),
@@ -36,16 +37,16 @@ impl Timers {
         (count > FREE_SLEEPS).then(|| now + TICK)
     }
 
-    pub(crate) fn insert(&mut self, deadline: Time, waker: &Waker) -> TimerKey {
+    pub(crate) fn insert(&mut self, deadline: Time, waker: &Waker, now: Time) -> TimerKey {
         self.last += 1;
         let key = (deadline, self.last);
-        self.waiting.insert(key, waker.clone());
+        self.waiting.insert(key, (waker.clone(), now));
         key
     }
 
     /// Replaces the waker of a timer, if another task waits for it now.
     pub(crate) fn update(&mut self, key: TimerKey, waker: &Waker) {
-        if let Some(known) = self.waiting.get_mut(&key) {
+        if let Some((known, _)) = self.waiting.get_mut(&key) {
             known.clone_from(waker);
         }
     }
@@ -56,21 +57,23 @@ impl Timers {
 
     /// Moves a waiting timer to another deadline, or fires it if that has passed. Returns its key if it still waits.
     pub(crate) fn reset(&mut self, key: TimerKey, deadline: Time, now: Time) -> Option<TimerKey> {
-        let waker = self.waiting.remove(&key)?;
+        let (waker, _) = self.waiting.remove(&key)?;
         if deadline <= now {
             waker.wake();
             return None;
         }
-        Some(self.insert(deadline, &waker))
+        Some(self.insert(deadline, &waker, now))
     }
 
-    /// Wakes all whose deadline has come.
+    /// Wakes all whose deadline has come, and tells `report` how long each has waited.
     #[inline]
-    pub(crate) fn fire(&mut self, now: Time) {
+    pub(crate) fn fire(&mut self, now: Time, report: impl Fn(Span)) {
         while let Some(timer) = self.waiting.first_entry()
             && timer.key().0 <= now
         {
-            timer.remove().wake();
+            let ((deadline, _), (waker, set)) = timer.remove_entry();
+            report(deadline.since(set));
+            waker.wake();
         }
     }
 

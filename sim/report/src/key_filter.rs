@@ -89,6 +89,7 @@ mod tests {
         Observed::Send {
             message: Message { id, peer, content },
             kind: "",
+            bytes: 0,
             fate: Fate::OnStream,
         }
     }

@@ -338,7 +338,7 @@ fn target_and_level(what: &Observed<'_>) -> Option<(&'static str, Level)> {
         Write | FileChange { .. } | Rename { .. } | Flush => ("world", Level::TRACE),
         FlushEnd { level, .. } | Disk(level) | Other(level) => ("world", level),
         Step(_) | Status { .. } | Role { .. } | Bytes { .. } | Tracing => return None,
-        FaultPart { .. } | Source(_) | State { .. } => return None,
+        FaultPart { .. } | Source(_) | State { .. } | Timeout(_) => return None,
     })
 }
 
@@ -416,6 +416,7 @@ impl Selection {
                 is_shown.then(|| observation.text.to_string())
             }
             Observed::Status { .. } | Observed::FaultPart { .. } | Observed::Bytes { .. } => None,
+            Observed::Timeout(_) => None,
             _ => Some(observation.text.to_string()),
         }
     }

@@ -136,6 +136,11 @@ impl Guest {
         self.machine.take_crashes()
     }
 
+    /// The lengths of the sleeps and timeouts of 10 ms or more that have ended in the last step, in nanoseconds.
+    pub fn timeouts_ns(&self) -> Vec<u64> {
+        self.machine.timeouts()
+    }
+
     /// Takes the programs that its processes have tried to execute, and that do not exist.
     pub fn take_missing_programs(&mut self) -> Vec<MissingProgram> {
         self.machine.take_missing_programs()

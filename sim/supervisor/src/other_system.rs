@@ -170,6 +170,7 @@ impl Machine {
         kill_command(&mut Self, CommandId);
         take_reports(&mut Self) -> [Vec<u8>; 2];
         take_ended_commands(&mut Self) -> Vec<(CommandId, Ending)>;
+        timeouts(&Self) -> Vec<u64>;
         take_crashes(&mut Self) -> Vec<crate::Crash>;
         take_missing_programs(&mut Self) -> Vec<crate::MissingProgram>;
         waits(&Self, Option<CommandId>) -> Vec<String>;

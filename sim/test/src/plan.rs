@@ -417,3 +417,45 @@ impl AnyMode for TestMode {
         }))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::net::UdpSocket;
+    use crate::time::{interval, sleep, timeout};
+    use crate::{Sim, millis, secs, spawn};
+
+    /// Has a heartbeat, a repair at each tenth of them, a timer that does nothing, and patience with a silent peer.
+    async fn server(node: Node) -> std::io::Result<()> {
+        let socket = Arc::new(UdpSocket::bind("0.0.0.0:7000").await?);
+        let listener = socket.clone();
+        spawn(async move {
+            while (timeout(secs(30), listener.recv_from(&mut [0; 100])).await).is_ok() {}
+        });
+        spawn(async {
+            loop {
+                sleep(secs(7)).await;
+            }
+        });
+        let mut ticks = interval(millis(300));
+        for beat in 1_u64.. {
+            ticks.tick().await;
+            let message = vec![0; if beat % 10 == 0 { 100 } else { 10 }];
+            socket.send_to(&message, &node.peers(7000)[0]).await?;
+        }
+        Ok(())
+    }
+
+    #[test]
+    fn pace_has_the_timers_of_a_store_that_converges() {
+        let get = async |_, _| std::io::Result::Ok(None);
+        let put = async |_, _, _| std::io::Result::Ok(());
+        let sim = Sim::new().servers(2, server).kv_clients(get, put);
+        let mode = TestMode {
+            plan: Arc::new(sim.converges_within(secs(10)).plan),
+            is_trial: false,
+        };
+        let pace = format!("{:?}", mode.pace());
+        assert!(pace.contains("timers: [300ms, 3s, 7s, 30s]"), "{pace}");
+    }
+}

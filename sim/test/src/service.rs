@@ -212,6 +212,10 @@ impl Service for Planned {
         }
     }
 
+    fn on_timeout(length: Span) {
+        current_step::record(Observed::Timeout(length), format_args!(""));
+    }
+
     fn after_step(
         cluster: &impl Cluster<Async<Self>>,
         server: NodeId,

@@ -22,6 +22,7 @@ mod session;
 mod simulation;
 mod summary;
 pub mod tested;
+mod timers;
 mod waits;
 
 use std::time::Duration;

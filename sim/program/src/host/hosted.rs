@@ -7,6 +7,8 @@ use std::net::Ipv4Addr;
 
 use netsplit::{Counterexample, NodeId, Now, Outbox, Protocol, Span, Time, counterexample};
 use netsplit_supervisor::{Clock, Ending, Program};
+use netsplit_testbed::journal::Observed;
+use netsplit_testbed::world::current_step;
 
 use super::guests::Guests;
 use super::node::{Life, Node, Stepped, Turn};
@@ -90,6 +92,9 @@ impl Hosted {
                 out.arm(timer, Time::from_nanos(at).since(now).max(least));
             }
             None => out.disarm(timer),
+        }
+        for length in &stepped.timeouts_ns {
+            current_step::record(Observed::Timeout(Span::nanos(*length)), format_args!(""));
         }
         (id, now, &stepped.stdout, &stepped.stderr).hash(&mut guests.digest);
         if stepped.is_interrupted {

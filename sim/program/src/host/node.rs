@@ -58,6 +58,8 @@ pub(crate) struct Stepped {
     pub(super) deadline_ns: Option<u64>,
     /// Until when its processor worked, before the step and after it.
     pub(super) busy_until_ns: [u64; 2],
+    /// The lengths of the timeouts that have expired.
+    pub(super) timeouts_ns: Vec<u64>,
     pub(crate) stdout: Vec<u8>,
     pub(crate) stderr: Vec<u8>,
     pub(crate) reports: [Vec<u8>; 2],
@@ -104,6 +106,7 @@ fn step(real: &mut Real, turn: &Turn) -> Option<Stepped> {
     let stepped = Stepped {
         deadline_ns: guest.step(turn.clock).deadline_ns,
         busy_until_ns: [was_busy, guest.busy_until_ns()],
+        timeouts_ns: guest.timeouts_ns(),
         stdout: guest.take_stdout(),
         stderr: guest.take_stderr(),
         reports: guest.take_reports(),

@@ -86,9 +86,10 @@ impl Observer for Recorder {
                 message,
                 kind,
                 fate,
+                ..
             } => return self.take_send(observation, message, kind, fate),
             Role { former, role } if former.and(role).is_none() => return,
-            Status { .. } | FaultPart { .. } | Violation | Tracing => return,
+            Status { .. } | FaultPart { .. } | Violation | Tracing | Timeout(_) => return,
             Start | Crash | Role { .. } | Fault | Recovery => LineKind::Upheaval,
             Other(_) if node.is_none() => LineKind::Upheaval,
             Other(_) | Completion(..) => LineKind::Other,

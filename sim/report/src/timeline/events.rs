@@ -93,6 +93,7 @@ impl Observer for Recording {
                     message,
                     kind,
                     fate,
+                    ..
                 },
                 Some(from),
             ) => {
@@ -140,7 +141,7 @@ impl Recording {
     fn mark(&mut self, at: u64, node: Option<usize>, observation: &Observation<'_>) {
         use Observed::*;
         let part = match observation.what {
-            Step(_) | Role { .. } | FaultPart { .. } | State { .. } => return,
+            Step(_) | Role { .. } | FaultPart { .. } | State { .. } | Timeout(_) => return,
             Event(_) | Note(_) | Log => "note",
             Write | FileChange { .. } | Rename { .. } | FileLoss { .. } => "disk",
             Flush | FlushEnd { .. } | Disk(_) => "disk",

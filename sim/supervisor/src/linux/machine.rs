@@ -63,6 +63,8 @@ pub(crate) struct Machine {
     pub(super) commands: BTreeMap<Id, Option<Ending>>,
     /// The crashes that the caller has not taken.
     pub(super) crashes: Vec<Crash>,
+    /// The lengths of the timeouts that have expired in this step.
+    pub(super) timeouts: Vec<u64>,
     pub(super) missing: Missing,
     pub(super) processor: Processor,
     pub(super) flusher: Flusher,
@@ -207,6 +209,7 @@ impl Machine {
             first_id,
             commands: BTreeMap::new(),
             crashes: Vec::new(),
+            timeouts: Vec::new(),
             missing: Missing::default(),
             processor: Processor::default(),
             flusher: Flusher::default(),
@@ -309,6 +312,10 @@ impl Machine {
         ended
             .filter_map(|(id, ending)| Some((id, ending?)))
             .collect()
+    }
+
+    pub(crate) fn timeouts(&self) -> Vec<u64> {
+        self.timeouts.clone()
     }
 
     pub(crate) fn take_crashes(&mut self) -> Vec<Crash> {

@@ -136,6 +136,8 @@ pub(crate) struct Thread {
 pub(crate) struct Wait {
     pub(crate) reason: Reason,
     pub(crate) deadline: Deadline,
+    /// When it began.
+    pub(crate) since: u64,
 }
 
 /// What a thread waits for.

@@ -18,6 +18,9 @@ use crate::Pace;
 const LONGEST_DELAY: u64 = 2 * MILLISECOND;
 /// A thread that has asked in vain this often is held for a millisecond, or it would stop time.
 const MOST_POLLS: u32 = 16;
+/// The caller learns of no shorter timeouts, which are many.
+const SHORTEST_NOTED_TIMEOUT: u64 = 10 * MILLISECOND;
+
 #[derive(Clone)]
 pub(crate) struct Scheduler {
     pub(super) order: Random,
@@ -68,6 +71,7 @@ impl Machine {
     /// Returns the time of the next step.
     pub(super) fn run_until_all_wait(&mut self) -> Result<u64> {
         let (now, stops) = (self.clocks.now, self.stops);
+        self.timeouts.clear();
         self.objects.sockets.expire(now);
         // The kernel goes on while no thread may run.
         let next = match self.processor.pace {
@@ -151,7 +155,10 @@ impl Machine {
     }
 
     fn wait_is_over(&self, process: &Process, thread: &Thread) -> bool {
-        let Some(Wait { reason, deadline }) = &thread.wait else {
+        let Some(Wait {
+            reason, deadline, ..
+        }) = &thread.wait
+        else {
             return true;
         };
         let now = self.clocks.now;
@@ -238,9 +245,13 @@ impl Machine {
         if !self.wait_is_over(self.process(), self.thread()) {
             return Ok(Outcome::Continue);
         }
-        let Some(Wait { reason, deadline }) = self.thread_mut().wait.take() else {
+        let Some(wait) = self.thread_mut().wait.take() else {
             return Ok(Outcome::Continue);
         };
+        self.note_timeout(&wait);
+        let Wait {
+            reason, deadline, ..
+        } = wait;
         Ok(match reason {
             Reason::Held | Reason::Vfork(_) | Reason::Sync { .. } => Outcome::Continue,
             Reason::Sleep => Outcome::Return(0),
@@ -252,6 +263,17 @@ impl Machine {
             | Reason::Child
             | Reason::Signal(_) => self.answer(Some(deadline))?,
         })
+    }
+
+    /// Notes the length of a wait of the current thread, if it has lasted until its deadline. Those of Go's monitor are the runtime's own.
+    fn note_timeout(&mut self, wait: &Wait) {
+        let length = wait.deadline.at.saturating_sub(wait.since);
+        if wait.deadline.at <= self.clocks.now
+            && length >= SHORTEST_NOTED_TIMEOUT
+            && !self.thread().is_go_monitor
+        {
+            self.timeouts.push(length);
+        }
     }
 
     pub(super) fn is_polling(&self) -> bool {
@@ -274,9 +296,14 @@ impl Machine {
     }
 
     pub(super) fn block(&mut self, reason: Reason, deadline: Deadline) {
-        let waits_really = deadline.at > self.clocks.now;
+        let since = self.clocks.now;
+        let waits_really = deadline.at > since;
         let thread = self.thread_mut();
-        thread.wait = Some(Wait { reason, deadline });
+        thread.wait = Some(Wait {
+            reason,
+            deadline,
+            since,
+        });
         if waits_really {
             thread.polls = 0;
             self.rouse_go_monitor();

@@ -93,7 +93,10 @@ impl Machine {
     }
 
     fn wait_text(&self, process: &Process, thread: &Thread) -> String {
-        let Some(Wait { reason, deadline }) = &thread.wait else {
+        let Some(Wait {
+            reason, deadline, ..
+        }) = &thread.wait
+        else {
             return "is running".to_owned();
         };
         let call = thread.registers.call();

@@ -20,6 +20,9 @@ pub struct Pace {
     pub(crate) failover: Option<Span>,
     /// The same until clients are served again. Those that wait for the lost server have to time out first.
     pub(crate) outage: Option<Span>,
+    /// The periods of its own timers in ascending order, if its replicas must converge. The last may be the time after which it reacts
+    /// to the absence of a server.
+    pub(crate) timers: Vec<Span>,
     /// The roles that servers have while nothing fails.
     pub(crate) roles: Vec<Name>,
     /// One that a single server has.
@@ -55,11 +58,20 @@ impl Pace {
     /// For the comment at the top of a scenario.
     pub(super) fn story(&self) -> Option<String> {
         let start = self.start?;
-        Some(match self.failover {
+        let story = match self.failover {
             Some(failover) => {
                 format!("The system starts in {start}, and a failover counts as {failover}.")
             }
             None => format!("The system starts in {start}. No failover was seen."),
+        };
+        let timers = Vec::from_iter(self.timers.iter().map(Span::to_string));
+        Some(match &timers[..] {
+            [] => story,
+            [only] => format!("{story} Its timer has a period of {only}."),
+            [shorter @ .., longest] => {
+                let shorter = shorter.join(", ");
+                format!("{story} Its timers have periods of {shorter} and {longest}.")
+            }
         })
     }
 }

@@ -3,7 +3,7 @@
 use std::fmt::{self, Display};
 use std::ops::Range;
 
-use netsplit::{NodeId, OpId, Time};
+use netsplit::{NodeId, OpId, Span, Time};
 
 use super::Level;
 
@@ -29,6 +29,8 @@ pub enum Observed<'a> {
         message: Message<'a>,
         /// Name of its kind.
         kind: &'a str,
+        /// Its size.
+        bytes: u64,
         /// What the network does with it.
         fate: Fate,
     },
@@ -41,6 +43,8 @@ pub enum Observed<'a> {
     },
     /// A timer fires.
     Timer,
+    /// A thread of a real server, or a task of a test, has slept or waited in vain for so long. It has no line.
+    Timeout(Span),
     /// A process writes a record.
     Write,
     /// A real server changes a file.

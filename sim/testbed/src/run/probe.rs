@@ -4,6 +4,7 @@ use netsplit::{NodeId, OpKind, SortedMap, Span, Time};
 use netsplit_format::document::Document;
 use toml::{Table, Value};
 
+use super::timers::{LONGEST, SILENCE, Silence, timers};
 use super::{Progress, Run, RunOptions, Runnable, Stop};
 use crate::generate::{MANY_KEYS, Pace};
 use crate::journal::{self, Observation, Observed, Observer};
@@ -18,6 +19,8 @@ const LEAST_PAUSE: Span = Span::secs(5);
 const TURNS: usize = 3;
 /// Shorter waits are round trips, and no failover.
 const SHORTEST_FAILOVER: Span = Span::millis(50);
+/// Clients fill the servers with data for so long before a silence, and their last writes spread for half as long.
+const FILLING: Span = Span::secs(1);
 
 type Read<'a> = &'a dyn Fn(&Source) -> Result<Box<dyn Runnable>, ScenarioError>;
 
@@ -103,6 +106,7 @@ impl Probe<'_> {
             start: Some(rounded(start.since(run.origin))),
             failover: None,
             outage: None,
+            timers: Vec::new(),
             origin: run.origin.since(Time::ZERO),
             chief: chief.map(|it| it.0.clone()),
             roles: roles
@@ -148,6 +152,26 @@ impl Probe<'_> {
             }
         }
         self.scenario(&document)
+    }
+
+    /// What the servers do when they have some data and clients are silent, perhaps while the last server is cut off.
+    fn silence(&self, pace: &Pace, has_partition: bool) -> Option<Silence> {
+        let quiet = pace.start? + FILLING;
+        let most = if has_partition { LONGEST } else { SILENCE };
+        let (from, duration) = (quiet + FILLING / 2, quiet + FILLING + most);
+        let lasting = |at: Span, key: &str, value: Value| {
+            let times = [("at", at), ("for", duration - at)];
+            let times = times.map(|(key, time)| (key.to_owned(), time.to_string().into()));
+            Table::from_iter(times.into_iter().chain([(key.to_owned(), value)]))
+        };
+        let sides = vec![self.setup.servers.last()?.to_string(), "others".to_owned()];
+        let partition = has_partition.then(|| lasting(from, "partition", sides.into()));
+        let load = vec![lasting(quiet, "rate", "0/s".into())];
+        let document = (self.document.with_faults(Vec::from_iter(partition)))
+            .with(&["duration"], Some(duration.to_string().into()))
+            .with(&["load"], Some(load.into()));
+        let from = Time::ZERO + pace.origin + from;
+        Some(Silence::of(&*self.scenario(&document)?, from, most))
     }
 
     /// The time of the first pause. Some systems take long to learn who could take over.
@@ -221,6 +245,11 @@ pub fn measure_pace(setup: &Setup, read: Read<'_>) -> Pace {
         pace.failover = probe.succession(&pace).map(fitted);
         pace.outage = probe.outage(&pace).map(fitted);
         pace.failover = pace.failover.or(pace.outage);
+        if setup.contract.converges_within.is_some()
+            && let Some(together) = probe.silence(&pace, false)
+        {
+            pace.timers = timers(&together, probe.silence(&pace, true).as_ref());
+        }
     }
     pace
 }

@@ -69,7 +69,7 @@ impl Environment<'_> {
     pub(super) fn trace_delivery(
         &self,
         (from, to): (usize, usize),
-        (id, kind): (MessageId, &str),
+        (id, kind, bytes): (MessageId, &str, u64),
         content: &dyn Display,
         delivery: Delivery,
     ) {
@@ -79,6 +79,7 @@ impl Environment<'_> {
             let what = Observed::Send {
                 message,
                 kind,
+                bytes,
                 fate,
             };
             self.record(from, what, format_args!("-> {peer}{remark}: {content}"));

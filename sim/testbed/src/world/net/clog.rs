@@ -64,8 +64,8 @@ impl Environment<'_> {
             clog.messages.push_back(held);
             self.clogs.waiting += 1;
         } else {
-            let id_and_kind = (message.id(), message.name());
-            self.trace_delivery((from, to), id_and_kind, message, Delivery::QueueFull);
+            let about = (message.id(), message.name(), message.bytes.into());
+            self.trace_delivery((from, to), about, message, Delivery::QueueFull);
         }
     }
 

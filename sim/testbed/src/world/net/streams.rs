@@ -113,6 +113,7 @@ impl Environment<'_> {
         let what = Observed::Send {
             message: message.with_peer(id.other(self.ids[slot])),
             kind: message.name(),
+            bytes: message.bytes.into(),
             fate: Fate::OnStream,
         };
         self.record(slot, what, format_args!("-> {id}: {message}"));

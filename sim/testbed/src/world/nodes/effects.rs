@@ -368,7 +368,8 @@ impl<M: Mode> Nodes<'_, M> {
         if env.traced {
             let label = (M::EXTRAS.message_label)(&message);
             let kind = label.as_deref().unwrap_or(M::Message::KINDS[kind]);
-            env.trace_delivery((sender, receiver), (id, kind), &message, delivery);
+            let about = (id, kind, bytes as u64);
+            env.trace_delivery((sender, receiver), about, &message, delivery);
         }
         let (from, to) = (sender as u32, receiver as u32);
         match delivery {
