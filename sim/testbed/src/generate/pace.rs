@@ -23,14 +23,15 @@ pub struct Pace {
     pub(crate) outage: Option<Span>,
     /// The latency between its servers, if its own settings give one.
     pub(crate) latency: Option<Latency>,
+    /// The periods of its own timers in ascending order, if its replicas must converge. The last may be the time after which it reacts
+    /// to the absence of a server.
+    pub(crate) timers: Vec<Span>,
     /// The roles that servers have while nothing fails.
     pub(crate) roles: Vec<Name>,
     /// One that a single server has.
     pub(crate) chief: Option<Name>,
     /// Whether it works with more keys than its file has.
     pub(crate) takes_more_keys: bool,
-    pub(crate) takes_any_value: bool,
-    pub(crate) timers: Vec<Span>,
 }
 
 impl Pace {
@@ -60,11 +61,20 @@ impl Pace {
     /// For the comment at the top of a scenario.
     pub(super) fn story(&self) -> Option<String> {
         let start = self.start?;
-        Some(match self.failover {
+        let story = match self.failover {
             Some(failover) => {
                 format!("The system starts in {start}, and a failover counts as {failover}.")
             }
             None => format!("The system starts in {start}. No failover was seen."),
+        };
+        let timers = Vec::from_iter(self.timers.iter().map(Span::to_string));
+        Some(match &timers[..] {
+            [] => story,
+            [only] => format!("{story} Its timer has a period of {only}."),
+            [shorter @ .., longest] => {
+                let shorter = shorter.join(", ");
+                format!("{story} Its timers have periods of {shorter} and {longest}.")
+            }
         })
     }
 }
