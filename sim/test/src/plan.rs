@@ -126,6 +126,11 @@ impl Plan {
         };
         let mut names = (self.guarantees.clone())
             .unwrap_or_else(|| usual.iter().map(ToString::to_string).collect());
+        // Only these compare every read with the writes, and so find each damaged value.
+        let compares = |name: &String| ["linearizable", "no_phantom_reads"].contains(&&**name);
+        if !names.is_empty() && !names.iter().any(compares) {
+            names.push("no_phantom_reads".to_owned());
+        }
         if self.convergence.is_some() && names.iter().all(|it| it != REPLICAS_AGREE) {
             names.push(REPLICAS_AGREE.to_owned());
         }
@@ -290,9 +295,11 @@ impl TestMode {
                 .ok();
             let scenario =
                 scenario.filter(|_| self.plan.clients.is_some() && self.plan.body.is_none());
-            scenario.map_or_else(Pace::default, |it| {
+            let mut pace = scenario.map_or_else(Pace::default, |it| {
                 measure_pace(it.setup(), &|source| self.read(source))
-            })
+            });
+            pace.takes_any_value = true;
+            pace
         })
     }
 

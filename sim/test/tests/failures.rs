@@ -139,6 +139,19 @@ mod failing {
 
     #[test]
     #[ignore = "fails"]
+    fn value_is_cut() {
+        crate::values::run(crate::values::store(|value| value.truncate(100)));
+    }
+
+    #[test]
+    #[ignore = "fails"]
+    fn value_is_changed() {
+        let store = crate::values::store(|value| value.replace_range(100..101, "y"));
+        crate::values::run(store.guarantees(&["durable"]));
+    }
+
+    #[test]
+    #[ignore = "fails"]
     fn unknown_node() {
         cluster(true).test(async |sim| drop(sim.kill("n4")));
     }
@@ -185,7 +198,7 @@ mod failing {
 
 /// Runs a failing test in a folder, checks that it prints these texts, and returns all that it prints.
 #[track_caller]
-fn expect(folder: &TempDir, name: &str, seed: &str, texts: &[&str]) -> String {
+pub(crate) fn expect(folder: &TempDir, name: &str, seed: &str, texts: &[&str]) -> String {
     let mut command = Command::new(env::current_exe().expect("this program has a path"));
     command.args([
         "--ignored",

@@ -14,4 +14,5 @@ mod store;
 #[cfg(feature = "tools")]
 mod tools;
 mod tutorial;
+mod values;
 mod workloads;

@@ -36,7 +36,7 @@ pub use self::build::BUILD;
 pub use self::judge::IDLE_CLIENTS;
 pub use self::majority::MajorityOutage;
 pub use self::options::{Measures, RunOptions};
-pub use self::probe::measure_pace;
+pub use self::probe::{measure_pace, without_faults};
 pub use self::runnable::Runnable;
 pub use self::session::Session;
 pub use self::simulation::Simulation;

@@ -48,6 +48,7 @@ pub(crate) fn check(calls: &[Call]) -> Findings {
         };
         let key = call.request.key();
         let why = match writes.get(&value) {
+            None if call.has_read_damage() => "no operation wrote that content".to_owned(),
             None => format!(
                 "no operation wrote {value}, except perhaps one that was reported as failed"
             ),

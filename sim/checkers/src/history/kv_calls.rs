@@ -67,6 +67,12 @@ impl Call {
         }
     }
 
+    /// Whether that value has another content than it was written with. Its client then gives it the size of [`Value::OTHER`].
+    pub(crate) fn has_read_damage(&self) -> bool {
+        let value = self.read_value().filter(|value| *value != Value::OTHER);
+        value.is_some_and(|value| value.bytes == Value::OTHER.bytes)
+    }
+
     /// The state of the key that the call observed, and its revision; none if it observed nothing.
     ///
     /// Every response that returns the present state counts as a read, whatever the request was. A put-if-absent that

@@ -1,10 +1,13 @@
 //! Values that a read returns with another size than they were written with. A value is printed by its name alone, so the evidence of
 //! a checker would show two different values alike.
+//!
+//! A client that compares the contents of values says in its response how a damaged one differs.
 
 use netsplit::SortedMap;
 use netsplit::kv::{Request, Value};
 
 use crate::append_log::LogHistory;
+use crate::history::AnyHistory;
 use crate::profile::{CheckedOperations, CheckerProfile, Property};
 use crate::service_registry::RegistryHistory;
 use crate::{Call, CheckerHistories};
@@ -18,11 +21,24 @@ pub(crate) fn first_changed(
         return None;
     }
     match &profile.operations {
-        CheckedOperations::Store(view, _) => in_calls(histories.calls(view)),
+        CheckedOperations::Store(view, _) => {
+            let history = histories.history;
+            let calls = histories.calls(view);
+            first_damaged(calls, history).or_else(|| in_calls(calls))
+        }
         CheckedOperations::Registry(view) => in_registry(&histories.history.registry_history(view)),
         CheckedOperations::Log(view, _) => in_logs(&histories.history.log_history(view)),
         _ => None,
     }
+}
+
+fn first_damaged(calls: &[Call], history: AnyHistory<'_>) -> Option<String> {
+    let call = calls.iter().find(|call| call.has_read_damage())?;
+    let response = history.entry(call.op)?.1.response?;
+    Some(format!(
+        "damaged value: {} {} {response} ({})",
+        call.client, call.request, call.op
+    ))
 }
 
 fn in_calls(calls: &[Call]) -> Option<String> {

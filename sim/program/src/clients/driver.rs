@@ -108,8 +108,7 @@ impl Driven {
         io.effects.departures = output.departures;
         for (_, outcome) in output.outcomes {
             let answer = match outcome {
-                Outcome::Ok(Response::Found { value, bytes, .. }) => {
-                    io.effects.found_bytes = Some(bytes);
+                Outcome::Ok(Response::Found { value, .. }) => {
                     match io.call().is_some_and(Call::is_cas) {
                         true => Answer::Mismatch(Some(value)),
                         false => Answer::Done(value),

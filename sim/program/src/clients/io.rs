@@ -40,8 +40,6 @@ pub(crate) struct Effects {
     pub(crate) is_unanswered: bool,
     /// Whether the server has refused a login, as while it starts.
     pub(crate) is_turned_away: bool,
-    /// The size of the value that the answer has, if the client knows it.
-    pub(crate) found_bytes: Option<u32>,
 }
 
 /// The surroundings of a client during one call.

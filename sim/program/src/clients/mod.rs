@@ -30,7 +30,7 @@ use netsplit_histories::Op;
 use netsplit_testbed::scenario::ScenarioError;
 
 pub use netsplit_workloads::calls::Answer;
-pub(crate) use netsplit_workloads::calls::{Call, PADDING, steps};
+pub(crate) use netsplit_workloads::calls::{Call, padding, steps};
 
 pub(crate) use self::io::Effects;
 pub use self::io::{Input, Io};

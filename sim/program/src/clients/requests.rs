@@ -11,7 +11,7 @@ use netsplit_testbed::scenario::ScenarioError;
 use serde_json::Map;
 
 use super::table::{Key, Kind, Table};
-use super::{Answer, Call, Io, PADDING};
+use super::{Answer, Call, Io, padding};
 use crate::file::place;
 use crate::templates::{self, Variables, fixed};
 
@@ -153,8 +153,7 @@ impl Requests {
                 })?;
             }
         }
-        let is_padded = |name: &&&str| requests.all[**name].iter().any(|it| it.is_padded);
-        (table.used.iter().find(is_padded)).map_or(Ok(()), |name| check_padding(table, name))?;
+        (padded(table).first()).map_or(Ok(()), |name| check_padding(table, name))?;
         Ok(requests)
     }
 
@@ -229,6 +228,15 @@ impl Requests {
         }
         false
     }
+}
+
+/// The operations of a scenario whose requests have `padding`.
+pub(super) fn padded(table: &Table<'_>) -> Vec<&'static str> {
+    let is_padded = |name: &&str| {
+        let mut requests = table.requests(name).into_iter().map(Request::new);
+        requests.any(|request| request.is_padded)
+    };
+    table.used.iter().copied().filter(is_padded).collect()
 }
 
 /// Checks that the padded values of an operation fit into memory.
@@ -330,10 +338,9 @@ impl Request {
         variables.extend(fixed(old.map(|old| ("old", Serde(old).into()))));
         if !value.is_nil() {
             let bytes = if self.is_padded { call.bytes } else { 0 };
-            let padding = PADDING.to_string().repeat(bytes as usize);
             variables.extend(fixed([
                 ("value", Serde(value).into()),
-                ("padding", padding.into()),
+                ("padding", padding(bytes as usize).into()),
             ]));
         }
         variables

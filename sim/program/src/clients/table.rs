@@ -139,6 +139,8 @@ pub(crate) struct Chosen {
     pub(crate) port: Option<u16>,
     /// The key of its program, and the command.
     pub(crate) program: Option<(&'static str, Words)>,
+    /// The operations whose requests have `padding`.
+    pub(crate) padded: Vec<&'static str>,
 }
 
 impl Chosen {
@@ -157,6 +159,7 @@ impl Chosen {
             is_driver: false,
             port: None,
             program: None,
+            padded: Vec::new(),
         }
     }
 }
@@ -225,6 +228,7 @@ impl Table<'_> {
                     is_driver: true,
                     port,
                     program,
+                    padded: Vec::new(),
                 });
             }
             _ => {
@@ -249,6 +253,7 @@ impl Table<'_> {
             is_driver: false,
             port: key(Kind::Port).map(|key| self.get(key.name)),
             program: key(Kind::Program).map(|key| (key.name, self.get(key.name))),
+            padded: requests::padded(self),
         })
     }
 

@@ -4,6 +4,7 @@
 //! It never repeats a request, since it cannot know whether that is safe. The first client also runs the commands of the setup.
 
 mod commands;
+mod contents;
 mod observing;
 mod programs;
 
@@ -244,7 +245,7 @@ impl Client {
             let asked = open.iter().map(|(op, call)| format!(" for {op} ({call})"));
             String::from_iter(asked)
         };
-        let outcome = match (answer, call) {
+        let outcome = match (self.compared(run, call, answer), call) {
             (Answer::Mistake(Some(key)), _) => {
                 let operation = name.unwrap_or_default();
                 run.guests.give_up(format!(
@@ -287,7 +288,7 @@ impl Client {
                 return;
             }
             match &mut outcome {
-                Outcome::Ok(response) => self.succeed(run, call, response, effects.found_bytes),
+                Outcome::Ok(response) => self.succeed(run, call, response),
                 _ if self.system.client.is_driver => {}
                 _ => self.back_off(run, &asked(), &text, effects, out),
             }
@@ -298,7 +299,7 @@ impl Client {
         }
     }
 
-    fn succeed(&mut self, run: &mut Run, call: &Call, response: &mut Response, size: Option<u32>) {
+    fn succeed(&mut self, run: &mut Run, call: &Call, response: &mut Response) {
         run.complaints.remove(&self.me);
         let life = run
             .guests
@@ -308,7 +309,7 @@ impl Client {
             .unwrap_or_default();
         run.evidence.end(call, (self.asked, life), response);
         if let Response::Found { value, bytes } = response {
-            *bytes = size.unwrap_or_else(|| run.evidence.size(value));
+            *bytes = run.calls.0.contents.size(value);
         }
     }
 

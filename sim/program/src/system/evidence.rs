@@ -6,7 +6,7 @@ use netsplit::{NodeId, Outcome};
 use netsplit_histories::Datum;
 use netsplit_workloads::Keys;
 
-use netsplit_workloads::calls::Response;
+use netsplit_workloads::calls::{Response, damage};
 
 use crate::clients::{Call, steps};
 
@@ -34,6 +34,8 @@ pub(crate) struct Evidence {
     pub(super) succeeded: BTreeSet<&'static str>,
     /// The operations whose effect a read has shown.
     shown: BTreeSet<&'static str>,
+    /// The first response with a damaged value, in words.
+    pub(super) damage: Option<String>,
     /// Only a trial has this.
     pub(crate) examples: Option<Examples>,
 }
@@ -109,12 +111,6 @@ impl Evidence {
         }
     }
 
-    /// The size with which a value was written. Only its number is read.
-    pub(crate) fn size(&self, value: &Datum) -> u32 {
-        let write = value.int().and_then(|number| self.writes.get(&number));
-        write.map_or(0, |call| call.bytes)
-    }
-
     /// Takes the response of a server.
     pub(crate) fn end(&mut self, call: &Call, server: Life, response: &Response) {
         let is_done = matches!(response, Response::Done | Response::Accepted);
@@ -130,6 +126,9 @@ impl Evidence {
             }
             return;
         };
+        if self.damage.is_none() && damage(value).is_some() {
+            self.damage = Some(format!("{call} at {} {response}", server.0));
+        }
         match value {
             Datum::Int(_) if is_register => {
                 self.present.insert((key, server), false);

@@ -22,6 +22,7 @@ mod evidence;
 mod inputs;
 pub(crate) mod installation;
 pub(crate) mod mode;
+mod opaque;
 pub(crate) mod options;
 mod scenario;
 mod schema;

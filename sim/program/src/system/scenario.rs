@@ -7,7 +7,7 @@ use std::rc::Rc;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use netsplit::sorted::SharedSort;
-use netsplit::{OpKind, Span};
+use netsplit::{OpKind, Span, Violation, counterexample};
 use netsplit_testbed::Source;
 use netsplit_testbed::performance::Performance;
 use netsplit_testbed::run::{Measures, Run, RunOptions, Runnable, Session};
@@ -23,7 +23,7 @@ use super::any_mode::Systems;
 use super::completion::{self, Composed};
 use super::description::Description;
 use super::evidence::{Evidence, Examples};
-use super::mode::{NAMES, System};
+use super::mode::{NAMES, System, VALID_RESPONSE};
 use super::options::{Options, TimesFrom};
 use super::shared::Aim;
 use super::{base, claims, inputs, setup, shared, trial, vocabulary, workload};
@@ -228,6 +228,11 @@ impl SystemScenario {
         self.system.has_composer()
     }
 
+    /// Whether a request has `padding`.
+    pub(super) fn has_padding(&self) -> bool {
+        !self.system.client.padded.is_empty()
+    }
+
     pub(super) fn setup(&self) -> &Setup {
         &self.scenario
     }
@@ -410,6 +415,11 @@ fn complete(scenario: &Scenario<System>, run: &mut Run, shared: &shared::Run) {
                 violation.evidence.nodes = Vec::from_iter(suspect);
             }
         }
+    }
+    // Not every guarantee compares all reads with the writes.
+    if let (Some(read), []) = (&shared.evidence.damage, &run.violations[..]) {
+        let evidence = counterexample!(WrongAnswer, [], "damaged value: {read}");
+        (run.violations).push(Violation::new(VALID_RESPONSE, run.ended, evidence));
     }
     if run.violations.is_empty() && !scenario.expect.is_untested(RECOVERS) {
         run.unknown.extend(shared.quitters.first().map(|server| format!(

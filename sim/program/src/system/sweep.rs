@@ -11,7 +11,7 @@ use toml::{Table, Value};
 use super::any_mode::Systems;
 use super::mode::System;
 use super::scenario::SystemScenario;
-use super::vocabulary;
+use super::{opaque, vocabulary};
 
 /// Names that `survives` can have.
 pub(super) fn fault_names() -> Vec<&'static str> {
@@ -40,9 +40,13 @@ pub(super) fn generator(
     let mut generator = ScenarioGenerator::of_file(mode, setup, &options.survives.names(), seed)?;
     // A test with its own clients measures the pace itself.
     if systems.drivers.is_none() {
-        generator = generator
-            .paced(&crate::pace::of(systems, setup))
-            .sharing_starts();
+        let accepts_padding = opaque::accepts_padding(&original);
+        let mut pace = crate::pace::of(systems, setup);
+        pace.takes_any_value = accepts_padding || original.has_padding();
+        generator = generator.paced(&pace).sharing_starts();
+        if accepts_padding {
+            generator = generator.edited(opaque::padding_edit(&original));
+        }
     }
     if let Some(bug) = overrides.bug.map(Value::from) {
         generator =

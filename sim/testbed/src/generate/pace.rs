@@ -26,6 +26,8 @@ pub struct Pace {
     pub(crate) chief: Option<Name>,
     /// Whether it works with more keys than its file has.
     pub(crate) takes_more_keys: bool,
+    /// Whether its clients send values of any size. Only its mode can tell.
+    pub takes_any_value: bool,
 }
 
 impl Pace {

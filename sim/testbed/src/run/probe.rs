@@ -111,6 +111,7 @@ impl Probe<'_> {
                 .map(|it| it.0.clone())
                 .collect(),
             takes_more_keys: keys > self.setup.workload.keys,
+            ..Pace::default()
         })
     }
 
@@ -193,17 +194,23 @@ impl Probe<'_> {
     }
 }
 
-/// Measures the system of a scenario, whose own faults and expectations play no part. `read` reads variants of it.
-pub fn measure_pace(setup: &Setup, read: Read<'_>) -> Pace {
-    let Ok(mut document) = Document::read(&setup.source) else {
-        return Pace::default();
-    };
+/// The file of a scenario without its own faults and expectations.
+pub fn without_faults(setup: &Setup) -> Option<Document> {
+    let mut document = Document::read(&setup.source).ok()?;
     document
         .0
         .retain(|key, _| !["fault", "load", "expect", "heal", "bug"].contains(&key));
     let document = document
         .with(&["expect", "all_faults"], Some(false.into()))
         .with(&["expect", "beyond_fault_model"], Some(true.into()));
+    Some(document)
+}
+
+/// Measures the system of a scenario, whose own faults and expectations play no part. `read` reads variants of it.
+pub fn measure_pace(setup: &Setup, read: Read<'_>) -> Pace {
+    let Some(document) = without_faults(setup) else {
+        return Pace::default();
+    };
     let probe = Probe {
         document,
         setup,

@@ -5,10 +5,11 @@ use std::fmt::{self, Display};
 use netsplit::{OpKind, kv};
 use netsplit_histories::{Datum, Op};
 
+use super::contents::damage;
 use crate::{Operation, Workload};
 
 /// The letter with which a request can fill a value up to its size.
-pub const PADDING: char = 'x';
+pub(super) const PADDING: char = 'x';
 
 /// How an operation has ended.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -119,8 +120,11 @@ impl Display for Call {
     }
 }
 
-/// A number as a value of a key-value store.
+/// A number as a value of a key-value store. A damaged one gets a size that no write has.
 pub fn sized(number: &Datum, bytes: u32) -> Option<kv::Value> {
+    if let Some((name, _)) = damage(number) {
+        return sized(name, kv::Value::OTHER.bytes);
+    }
     let name = number.int()?.cast_unsigned();
     Some(kv::Value { name, bytes })
 }

@@ -7,6 +7,7 @@ use netsplit_histories::{Datum, Op};
 
 use super::call::{Answer, Call, PADDING, sized};
 use super::choice::Choice;
+use super::contents::{Contents, damage};
 use crate::{Generator, Keys, Limits, Seen, Workload};
 
 /// What a client is asked for.
@@ -44,6 +45,8 @@ pub struct Calls {
     /// The name of each operation in the scenario, and in the workload.
     names: Vec<(&'static str, &'static str)>,
     generator: Generator,
+    /// The values that it has given to writes.
+    pub contents: Contents,
 }
 
 impl Calls {
@@ -54,6 +57,7 @@ impl Calls {
             workload: options.workload(),
             names: names.collect(),
             generator: Generator::new(options.workload(), limits),
+            contents: Contents::default(),
         }
     }
 
@@ -66,7 +70,9 @@ impl Calls {
         draws: &mut dyn FnMut() -> u64,
     ) -> Option<Call> {
         let op = self.generator.asked(self.f(name)?, args, client, draws)?;
-        self.call(op, args)
+        let mut call = self.call(op, args)?;
+        self.contents.record(&mut call);
+        Some(call)
     }
 
     /// An operation of this name, whatever a client would do now.
@@ -204,6 +210,9 @@ fn with_steps(asked: &Datum, result: Datum) -> Datum {
 
 /// A result in the form that the workload expects. Servers write numbers as digits, sets as texts, and nothing for a counter at 0.
 fn understood(call: &Call, found: Datum) -> Result<Datum, String> {
+    if damage(&found).is_some() {
+        return Ok(found);
+    }
     let numbers = with_numbers(&found);
     // A `cas` that has not written says what a read would.
     let mut all = call.workload.operations.iter();
@@ -283,6 +292,9 @@ impl fmt::Display for Request {
 impl fmt::Display for Response {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            Response::Found { value, .. } if let Some((_, description)) = damage(value) => {
+                write!(f, "found {description}")
+            }
             Response::Found { value, .. } if value.is_nil() => f.write_str("found nothing"),
             Response::Found { value, .. } => write!(f, "found {}", value.in_words()),
             Response::Done => f.write_str("done"),

@@ -3,13 +3,16 @@
 //! - `serve [no-sync] [no-name-sync] [strict]`: `strict` exits if its log is damaged. A request to `/accept/..` gets 202 and is
 //!   done later, and `/moved/..` redirects with 307
 //! - `serve redis [no-sync]`: the same store at port 6379, with `RPUSH` and `LRANGE` between `MULTI` and `EXEC`
+//! - `gossip [FLAG..] [PEER..]`: another store, of texts, which replicates
 //! - `ask SERVER METHOD PATH BODY`: one request; fails unless the status is 200
 //! - `client [no-delete]`: takes operations as JSON lines
 //! - `write FILE TEXT`, `exit CODE`
 
+mod gossip;
+
 use std::collections::BTreeMap;
 use std::fs::{self, File};
-use std::io::{self, BufRead, BufReader, Read, Write};
+use std::io::{self, BufRead, BufReader, Write};
 use std::net::{TcpListener, TcpStream};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -94,14 +97,20 @@ fn checksum(entry: &str) -> String {
 
 /// The first line of a request or a response, and its body.
 fn receive(stream: &mut impl BufRead) -> io::Result<(String, String)> {
-    let lines = stream.lines().map_while(Result::ok);
-    let head = Vec::from_iter(lines.take_while(|it| !it.is_empty()));
+    let mut lines = stream.lines();
+    let mut head = Vec::new();
+    while let line = lines.next().ok_or(io::ErrorKind::UnexpectedEof)??
+        && !line.is_empty()
+    {
+        head.push(line);
+    }
     let length = |line: &String| {
         let line = line.to_lowercase();
         line.strip_prefix("content-length: ")?.parse().ok()
     };
-    let mut body = String::new();
-    (stream.take(head.iter().find_map(length).unwrap_or(0))).read_to_string(&mut body)?;
+    let mut body = vec![0; head.iter().find_map(length).unwrap_or(0)];
+    stream.read_exact(&mut body)?;
+    let body = String::from_utf8(body).map_err(io::Error::other)?;
     let first = head.into_iter().next();
     Ok((first.ok_or(io::ErrorKind::UnexpectedEof)?, body))
 }
@@ -220,6 +229,7 @@ fn main() {
     let arguments = Vec::from_iter(env::args().skip(1));
     let result = match Vec::from_iter(arguments.iter().map(String::as_str))[..] {
         ["serve", ref flags @ ..] => serve(flags),
+        ["gossip", ref arguments @ ..] => gossip::serve(arguments),
         ["ask", server, method, path, body] => ask(server, method, path, body).map(drop),
         ["client", ref flags @ ..] => client(flags),
         ["write", file, text] => fs::write(file, text),

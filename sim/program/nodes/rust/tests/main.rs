@@ -15,6 +15,7 @@ mod stopped;
 mod supervision;
 mod sweeps;
 mod systems;
+mod values;
 mod workloads;
 
 use std::env;
@@ -68,6 +69,7 @@ fn main() -> ExitCode {
         supervision::all,
         sweeps::all,
         systems::all,
+        values::all,
     ];
     let trials = modules
         .into_iter()

@@ -31,7 +31,7 @@ pub(crate) fn store(changes: &[(&str, &str)]) -> Folder {
     changed(STORE, changes)
 }
 
-fn changed(scenario: &str, changes: &[(&str, &str)]) -> Folder {
+pub(crate) fn changed(scenario: &str, changes: &[(&str, &str)]) -> Folder {
     let changed = changes
         .iter()
         .fold(scenario.to_owned(), |text, (old, new)| {
