@@ -15,4 +15,5 @@ mod store;
 #[cfg(feature = "tools")]
 mod tools;
 mod tutorial;
+mod values;
 mod workloads;
