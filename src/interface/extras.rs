@@ -73,6 +73,9 @@ pub struct Extras<M: Mode> {
     /// Damages a message by some random bits, so that its receiver notices. With it, one in eight of the segments that `corrupt` of a
     /// `flaky_link` hits passes the checksum of TCP. Default none: all are lost, and sent again.
     pub damage: Option<fn(&mut M::Message, u64)>,
+    /// Shortens a message of a stream to so many bytes. With it and [`has_kernel`](Self::has_kernel), a stream that breaks can end after
+    /// any byte. Default none: it ends between two messages.
+    pub truncate: Option<fn(&mut M::Message, usize)>,
     /// Lets a fork of a run clone the processes and the invariants: `Some(Cloning::CLONE)`. That makes `replay --when` faster.
     /// Default none: a fork repeats the run from its start.
     pub cloning: Option<Cloning<M>>,
@@ -152,6 +155,7 @@ impl<M: Mode> Extras<M> {
         disk_text: None,
         has_kernel: false,
         damage: None,
+        truncate: None,
         cloning: None,
     };
 }

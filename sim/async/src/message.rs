@@ -46,6 +46,14 @@ netsplit::kinds! { Message {
     "reset" => Self::Reset,
 } }
 
+impl Message {
+    pub(crate) fn truncate(&mut self, bytes: usize) {
+        if let Message::Data(data) = self {
+            data.truncate(bytes);
+        }
+    }
+}
+
 /// Headers of TCP and UDP are not counted: what has no content always fits into a window.
 impl Size for Message {
     #[inline]

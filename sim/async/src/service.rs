@@ -418,6 +418,7 @@ impl<S: Service> Mode for Async<S> {
     const EXTRAS: Extras<Self> = Extras {
         needs_disk_space: Record::needs_space,
         has_kernel: true,
+        truncate: Some(Message::truncate),
         ..S::EXTRAS
     };
     const GENERATOR: GeneratorConfig = S::GENERATOR;

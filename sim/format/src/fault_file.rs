@@ -91,7 +91,7 @@ pub struct FaultFile {
     #[schemars(with = "Option<Group>", extend("examples" = ["all"]))]
     pub swizzle: Option<Spanned<Names>>,
     /// Streams that one group has opened to another are reset at once. Both ends are told, and a suffix of what is in flight
-    /// is lost. A stall, clog or partition delays the notice. Waits until there is a stream.
+    /// is lost, for real servers and async code from any byte on. A stall, clog or partition delays the notice. Waits until there is a stream.
     #[schemars(extend("x-kind" = "network"))]
     #[schemars(extend("examples" = [{ "from": "any", "to": "others" }]))]
     pub reset_streams: Option<CutFile>,

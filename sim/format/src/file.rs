@@ -172,7 +172,8 @@ pub struct NetworkFile {
     /// Bandwidth of each link in each direction. Default: unlimited, or that of the machine.
     #[schemars(with = "Option<Bandwidth>")]
     pub bandwidth: Option<Spanned<String>>,
-    /// Bytes that a stream accepts before its receiver has read any; for async code at most 64KiB. Default 64KiB.
+    /// Bytes that a stream accepts before its receiver has read any; for async code at most 64KiB. The socket of a real server
+    /// accepts 256KiB in any case. Default 64KiB.
     #[schemars(with = "Option<Size>")]
     pub window: Option<Spanned<String>>,
     /// Size of a link's queue, which streams do not use; a message that does not fit is dropped, unless the link is idle. Default 4MiB where there is a bandwidth.

@@ -11,6 +11,7 @@ mod settings;
 #[path = "../src/smallest.rs"]
 mod smallest;
 mod store;
+mod streams;
 #[cfg(feature = "tools")]
 mod tools;
 mod tutorial;

@@ -13,6 +13,9 @@
 //! A stream that is dropped with unread input is reset. Of what was written just before, the peer gets the first 14,590 bytes and a
 //! part of the rest.
 //!
+//! A reset or a power loss can end a stream after any byte that is in flight. After a reset, a server that has got half a message from
+//! another server reads an error or an orderly end.
+//!
 //! # Limits
 //!
 //! A port has at most one listener and one UDP socket, even on different addresses or with `set_reuseport`.

@@ -47,6 +47,14 @@ netsplit::kinds! { Message {
     "datagram" => Self::Datagram { .. },
 } }
 
+impl Message {
+    pub(crate) fn truncate(&mut self, bytes: usize) {
+        if let Message::Data(payload) = self {
+            payload.bytes.truncate(bytes);
+        }
+    }
+}
+
 /// Headers are not counted, so what has no bytes fits into any window.
 impl Size for Message {
     fn size(&self) -> usize {

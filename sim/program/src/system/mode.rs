@@ -100,6 +100,7 @@ impl Mode for System {
         hosts_programs: true,
         disk_text: Some(storage::describe),
         has_kernel: true,
+        truncate: Some(Message::truncate),
         follow_up: Request::follow_up,
         validate,
         needs_disk_space: |record| record.is_refused,

@@ -23,11 +23,13 @@ pub(crate) enum WorldEvent {
     Rename,
     /// It has begun to sync a file that is seldom synced.
     RareSync,
+    /// It sends another server a message that is no smaller than the average.
+    LargeMessage,
 }
 
 impl WorldEvent {
     /// Names behind `after =`, in the order of the variants.
-    pub(crate) const NAMES: [&str; 9] = [
+    pub(crate) const NAMES: [&str; 10] = [
         "a write",
         "a flush",
         "a rewrite",
@@ -37,6 +39,7 @@ impl WorldEvent {
         "a change of role",
         "a rename",
         "a rare sync",
+        "a large message",
     ];
 
     pub(crate) fn name(self) -> &'static str {

@@ -99,6 +99,8 @@ pub(crate) trait Processes {
     fn notify(&mut self, env: &mut Environment, slot: usize, event: MachineEvent);
     /// See [`netsplit::Extras::damage`].
     fn damage(&mut self, message: AnyMessage, bits: u64) -> AnyMessage;
+    /// Shortens a message, and returns whether its mode can: see [`netsplit::Extras::truncate`].
+    fn truncate(&self, message: &mut AnyMessage, bytes: usize) -> bool;
     /// Drops queued inputs of a stream.
     fn drop_stream_inputs(&mut self, slot: usize, stream: StreamId);
     /// Hands a process the inputs that arrived while it was paused.

@@ -10,6 +10,7 @@ mod images;
 mod matrix;
 mod misbehaviour;
 mod operators;
+mod relays;
 mod scenario;
 mod stopped;
 mod supervision;
@@ -64,6 +65,7 @@ fn main() -> ExitCode {
         harness::all,
         images::all,
         matrix::all,
+        relays::all,
         stopped::all,
         supervision::all,
         sweeps::all,

@@ -57,6 +57,8 @@ pub(crate) struct Watch {
     sent: Rarity,
     arrived: Rarity,
     synced: Rarity,
+    /// The number of the messages with content between servers, and their bytes.
+    traffic: (u64, u64),
     /// The last role of each server.
     roles: Vec<Option<usize>>,
 }
@@ -75,6 +77,7 @@ impl Watch {
                 sent: Rarity::default(),
                 arrived: Rarity::default(),
                 synced: Rarity::default(),
+                traffic: (0, 0),
                 roles: vec![None; setup.servers.len()],
             })
         })
@@ -113,6 +116,16 @@ impl Environment<'_> {
         };
         if rarity.strikes(kind, is_awaited) {
             self.saw(nodes, slot, event);
+        }
+    }
+
+    /// Counts the bytes of a message to another server, and starts the faults that wait for it if it is large.
+    pub(crate) fn saw_bytes(&mut self, nodes: &mut dyn Processes, slot: usize, bytes: u64) {
+        let Some(watch) = &mut self.watch else { return };
+        let (messages, total) = &mut watch.traffic;
+        (*messages, *total) = (*messages + 1, *total + bytes);
+        if bytes >= *total / *messages {
+            self.saw(nodes, slot, WorldEvent::LargeMessage);
         }
     }
 

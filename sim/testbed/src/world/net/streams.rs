@@ -12,6 +12,7 @@
 //! With an external network, all ready segments of a direction go as one packet, and a packet that has not arrived within
 //! the timeout counts as lost.
 
+mod cut;
 mod failures;
 mod stream;
 

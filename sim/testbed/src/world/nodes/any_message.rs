@@ -96,6 +96,17 @@ impl AnyMessage {
         content.downcast_ref::<Content<T>>()?.0.as_ref()
     }
 
+    /// Changes the message if it has this type, and returns whether it has.
+    pub(crate) fn change<T: Size + 'static>(&mut self, change: impl FnOnce(&mut T)) -> bool {
+        let content: &mut dyn Any = &mut *self.message;
+        let Some(Content(Some(message), _)) = content.downcast_mut::<Content<T>>() else {
+            return false;
+        };
+        change(message);
+        self.bytes = message.size() as u32;
+        true
+    }
+
     /// Name of the kind.
     pub(crate) fn name(&self) -> &'static str {
         self.message.name()

@@ -303,6 +303,10 @@ impl<M: Mode> Processes for Nodes<'_, M> {
         AnyMessage::new(id, message, &mut self.boxes)
     }
 
+    fn truncate(&self, message: &mut AnyMessage, bytes: usize) -> bool {
+        (M::EXTRAS.truncate).is_some_and(|truncate| message.change(|it| truncate(it, bytes)))
+    }
+
     #[inline]
     fn drop_stream_inputs(&mut self, slot: usize, stream: netsplit::StreamId) {
         self.all[slot].drop_stream_inputs(stream);

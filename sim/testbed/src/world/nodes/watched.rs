@@ -1,6 +1,6 @@
 //! Reports of what servers do, for faults that wait for a [`WorldEvent`].
 
-use netsplit::{FileEvent, Input, Kinds, Mode, NodeId};
+use netsplit::{FileEvent, Input, Kinds, Mode, NodeId, Size};
 
 use super::Nodes;
 use crate::faults::world_event::WorldEvent;
@@ -43,6 +43,8 @@ impl<M: Mode> Nodes<'_, M> {
     ) {
         if to.is_client() {
             env.saw(self, slot, WorldEvent::Response);
+        } else if env.watches(slot, WorldEvent::LargeMessage) && message.size() > 1 {
+            env.saw_bytes(self, slot, message.size() as u64);
         }
         self.watch_kind(env, slot, WorldEvent::RareMessage, message);
     }

@@ -53,7 +53,7 @@ impl Environment<'_> {
             if power_loss {
                 stream.directions[end].lose_power();
             }
-            self.lose_suffix(id, end, draw);
+            self.lose_suffix(nodes, id, end, draw);
             if !power_loss {
                 self.enqueue(nodes, id, end, self.now, Segment::End(CloseReason::Reset));
             }
@@ -150,15 +150,6 @@ impl Environment<'_> {
         }
     }
 
-    /// Keeps a random prefix of the segments in flight.
-    fn lose_suffix(&mut self, id: StreamId, direction: usize, draw: Draw) {
-        let Some(stream) = self.streams.all.get_mut(id) else {
-            return;
-        };
-        let this = &mut stream.directions[direction];
-        this.truncate(draw.below(this.in_flight as u64 + 1) as usize);
-    }
-
     /// Resets the streams from one group to another. Both ends are told, and a random suffix of the segments in flight is
     /// lost in both directions.
     pub(crate) fn reset_streams(
@@ -170,15 +161,14 @@ impl Environment<'_> {
     ) {
         let mut ids = Vec::new();
         for slot in from {
-            for id in &self.machines[*slot].streams {
-                let stream = self.streams.all.get(*id);
-                if stream
-                    .is_some_and(|stream| stream.ends[0] == *slot && to.contains(&stream.ends[1]))
-                {
-                    ids.push(*id);
-                }
-            }
+            let opened = self.streams_of(*slot).filter(|(_, it)| it.ends[0] == *slot);
+            ids.extend(
+                opened
+                    .filter(|(_, it)| to.contains(&it.ends[1]))
+                    .map(|(id, _)| id),
+            );
         }
+        ids.extend(self.closing_streams(from, to));
         for id in ids {
             self.reset_stream(nodes, id, draw);
         }
@@ -204,37 +194,34 @@ impl Environment<'_> {
         let opener = self.node_index.slot(id.opener);
         self.debug(opener, format_args!("{id} is reset"));
         for direction in 0..2 {
-            self.lose_suffix(
-                id,
-                direction,
-                draw.also(u64::from(id.number) << 1 | direction as u64),
-            );
-            if self
-                .streams
-                .all
-                .get(id)
-                .is_some_and(|stream| stream.open[1 - direction])
-            {
-                self.enqueue(
-                    nodes,
-                    id,
-                    direction,
-                    self.now,
-                    Segment::End(CloseReason::Reset),
-                );
-            }
+            let draw = draw.also(u64::from(id.number) << 1 | direction as u64);
+            self.reset_direction(nodes, id, direction, draw);
         }
     }
 
     /// Whether a node of `from` has opened a stream to a node of `to`.
     pub(crate) fn has_stream_between(&self, from: &[usize], to: &[usize]) -> bool {
-        let mut ids = from.iter().flat_map(|slot| &self.machines[*slot].streams);
-        ids.any(|id| {
-            let stream = self.streams.all.get(*id);
-            stream.is_some_and(|stream| {
-                from.contains(&stream.ends[0]) && to.contains(&stream.ends[1])
-            })
-        })
+        let mut streams = from.iter().flat_map(|slot| self.streams_of(*slot));
+        streams.any(|(_, it)| from.contains(&it.ends[0]) && to.contains(&it.ends[1]))
+            || self.closing_streams(from, to).next().is_some()
+    }
+
+    /// The streams that a process has open.
+    fn streams_of(&self, slot: usize) -> impl Iterator<Item = (StreamId, &Stream)> {
+        let ids = self.machines[slot].streams.iter();
+        ids.filter_map(|id| Some((*id, self.streams.all.get(*id)?)))
+    }
+
+    /// The streams to a node of `to` that a node of `from` has opened and closed, and whose last bytes its kernel still sends.
+    fn closing_streams(&self, from: &[usize], to: &[usize]) -> impl Iterator<Item = StreamId> {
+        let receivers = to.iter().filter(|_| self.setup.contract.has_kernel);
+        let streams = receivers.flat_map(|slot| self.streams_of(*slot));
+        let is_closing = |stream: &Stream| {
+            !stream.open[0]
+                && from.contains(&stream.ends[0])
+                && stream.directions[0].bytes_in_flight() > 0
+        };
+        streams.filter_map(move |(id, stream)| is_closing(stream).then_some(id))
     }
 
     /// Begins a stall, or ends it.
