@@ -6,7 +6,8 @@ use crate::bugs::Bug;
 use crate::table::Entry;
 use crate::wire::CHUNK_BYTES;
 
-const CAPACITY: usize = 64;
+const MAX_ENTRIES: usize = 64;
+const MAX_BYTES: usize = 2 << 20;
 
 /// A bounded queue. When it overflows, a full sync takes the place of its entries.
 #[derive(Default)]
@@ -25,7 +26,8 @@ impl Outbox {
         if Bug::LargeValueNotPushed.is_on() && entry.value.len() > CHUNK_BYTES {
             return;
         }
-        if self.queue.len() < CAPACITY {
+        let bytes: usize = self.queue.iter().map(|queued| queued.value.len()).sum();
+        if self.queue.len() < MAX_ENTRIES && bytes < MAX_BYTES {
             self.queue.push(entry.clone());
         } else if !Bug::OverflowWithoutSync.is_on() {
             self.request_full_sync();
