@@ -19,8 +19,13 @@ pub(crate) fn instant() -> Vec<&'static str> {
 pub(crate) fn complete(listed: &[&str], excluded: &[&str], target: &str) -> Vec<String> {
     let docs = SchemaDocs::common();
     let mut all: Vec<String> = listed.iter().map(ToString::to_string).collect();
-    // Operators act on real servers, which have tests of their own.
-    for fault in docs.faults().iter().filter(|it| it.kind != "operator") {
+    // Operators act on real servers, and only their clients and those of `Sim` give up. These have tests of their own.
+    let of_others = ["operator", "client"];
+    for fault in docs
+        .faults()
+        .iter()
+        .filter(|it| !of_others.contains(&it.kind))
+    {
         let key = fault.key.name;
         if !excluded.contains(&key) && !listed.iter().any(|effect| key_of(effect) == key) {
             let values = match &*docs.write(fault.key.part) {

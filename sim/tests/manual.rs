@@ -120,7 +120,7 @@ fn every_fault_is_in_manual_and_list() {
         let name = fault.key.name;
         assert!(
             [
-                "network", "process", "disk", "clock", "dns", "queue", "operator"
+                "network", "process", "disk", "clock", "dns", "queue", "client", "operator"
             ]
             .contains(&fault.kind),
             "{name}"

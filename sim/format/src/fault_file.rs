@@ -193,6 +193,11 @@ pub struct FaultFile {
     #[schemars(extend("x-kind" = "queue"))]
     #[schemars(extend("examples" = [{ "on": "leader", "queue": "reads", "share": 0.5 }]))]
     pub drop_queue: Option<DropQueueFile>,
+    /// Clients give up operations while a server works on them, and close their connections. The outcomes are unknown. It is no fault of
+    /// a server, and excuses nothing. Only for real servers and `Sim`.
+    #[schemars(extend("x-kind" = "client"))]
+    #[schemars(extend("examples" = [{ "on": "clients", "share": 0.5 }]))]
+    pub abandon: Option<AbandonFile>,
     /// Real servers get a signal, as for a reload. One that ends by it is started again.
     #[schemars(extend("x-kind" = "operator"))]
     #[schemars(extend("examples" = [{ "on": "any", "send": "HUP" }]))]
@@ -431,6 +436,22 @@ pub struct DropQueueFile {
     #[schemars(with = "Queue")]
     pub queue: Spanned<String>,
     /// Lost part, of the newest items. Default 1: all of them.
+    #[schemars(with = "Option<Probability>")]
+    pub share: Option<Spanned<f64>>,
+}
+
+/// Clients that give up operations.
+#[derive(Deserialize, JsonSchema)]
+#[serde(
+    deny_unknown_fields,
+    expecting = "a table such as { on = \"clients\", share = 0.5 }"
+)]
+#[schemars(rename = "Abandon")]
+pub struct AbandonFile {
+    /// Clients.
+    #[schemars(with = "Group")]
+    pub on: Spanned<Names>,
+    /// Share of their operations that an abandoned one precedes. Default 0.5.
     #[schemars(with = "Option<Probability>")]
     pub share: Option<Spanned<f64>>,
 }

@@ -200,7 +200,8 @@ impl Driver for Bridge {
         self.inputs.extend(self.later.drain(..));
         match input {
             DriverInput::Arrival(arrival) => self.arrive(arrival, &mut output),
-            DriverInput::Request(op, request) => {
+            DriverInput::Request(op, request, abandonment) => {
+                TestRun::plan_abandonment(&self.process, abandonment);
                 self.inputs.push_back(Input::Requested(op, request))
             }
             _ => {

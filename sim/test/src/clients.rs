@@ -9,6 +9,7 @@ use netsplit_testbed::world::current_step;
 use netsplit_workloads::calls::{self, Call, Choice, Observers, Request, Response};
 use toml::Table;
 
+use crate::abandoning::unless_abandoned;
 use crate::kv::KvClients;
 use crate::service::{Options, Planned, TestRun};
 use crate::workload::{Ask, Op};
@@ -137,10 +138,9 @@ impl Clients {
                 asked = own;
             }
             let server = named.map_or_else(|| servers[asked].clone(), |it| hosts().name(it));
-            let outcome = timeout(patience, self.ask(server, call))
-                .await
-                .ok()
-                .flatten();
+            let awaited = unless_abandoned(me, timeout(patience, self.ask(server, call))).await;
+            let is_abandoned = awaited.is_none();
+            let outcome = awaited.and_then(Result::ok).flatten();
             let (place, ended) = (
                 me.number() as usize - 1,
                 outcome.as_ref().unwrap_or(&Outcome::Unknown),
@@ -152,6 +152,7 @@ impl Clients {
                 .learn(place, call, ended);
             match outcome {
                 Some(Outcome::Ok(response)) => operation.ok(response),
+                None if is_abandoned => operation.unknown(),
                 // A `cas` that has not written says nothing against its server.
                 Some(_) if call.is_cas() => operation.failed(),
                 outcome => {

@@ -21,6 +21,7 @@
     reason = "the example is a test, and the suite runs it"
 )]
 
+mod abandoning;
 #[cfg(feature = "binaries")]
 mod binaries;
 #[cfg(feature = "binaries")]

@@ -230,6 +230,7 @@ impl TestMode {
             about: it.about,
             does: it.kind,
         }));
+        vocabulary.clients_abandon = options.has_clients;
         self.add_reported(&mut vocabulary);
         vocabulary
     }

@@ -6,7 +6,7 @@ use std::rc::Rc;
 
 use netsplit::{
     Cluster, CustomGuarantee, Extras, FaultModel, GeneratorConfig, Guarantee, InvariantViolation,
-    Membership, NodeId, Operation, Span, SpanRange, kv,
+    Membership, NodeId, Operation, SortedMap, Span, SpanRange, kv,
 };
 use netsplit_async::{Async, AsyncProcess, Class, Memory, Operations, Service, spawn};
 use netsplit_checkers::statements;
@@ -18,7 +18,7 @@ use netsplit_testbed::run::Session;
 use netsplit_testbed::run::export::Exported;
 use netsplit_testbed::scenario::{Invocation, Scenario};
 use netsplit_testbed::world::director::Orders;
-use netsplit_testbed::world::{RunResult, current_step};
+use netsplit_testbed::world::{Abandonment, RunResult, current_step};
 use netsplit_workloads::Limits;
 use netsplit_workloads::calls::{self, Calls, Choice, Observers, Request, Response};
 use serde::{Deserialize, Serialize};
@@ -37,6 +37,8 @@ pub(crate) struct TestRun {
     pub(crate) reports: Reports,
     pub(crate) changes_of_roles: u64,
     pub(crate) calls: (Calls, Stream),
+    /// How each client gives up its present operation, if a fault wants that.
+    pub(crate) abandonments: SortedMap<NodeId, Abandonment>,
     /// If its performance is measured.
     pub(crate) observers: Option<Observers>,
 }
@@ -74,6 +76,7 @@ impl TestRun {
             orders: Orders::default(),
             reports: Reports::default(),
             changes_of_roles: 0,
+            abandonments: SortedMap::new(),
             observers: None,
         }
     }
@@ -87,11 +90,21 @@ impl TestRun {
         TestRun::running().expect("only the servers of a `Sim` and its test can call this")
     }
 
+    /// Notes how a client gives up its next operation, if it does.
+    pub(crate) fn plan_abandonment(client: &AsyncProcess<Planned>, how: Option<Abandonment>) {
+        if let Some(run) = client.shared_with::<TestRun>() {
+            let abandonments = &mut run.borrow_mut().abandonments;
+            abandonments.remove(&client.id());
+            abandonments.extend(how.map(|how| (client.id(), how)));
+        }
+    }
+
     /// The request for an operation of the workload.
     pub(crate) fn request(
         client: &mut AsyncProcess<Planned>,
         asked: Invocation<'_>,
     ) -> Option<Request> {
+        TestRun::plan_abandonment(client, asked.abandonment);
         let run = client.shared_with::<TestRun>()?;
         let (calls, draws) = &mut run.borrow_mut().calls;
         let call = calls.next(

@@ -139,6 +139,12 @@ mod failing {
 
     #[test]
     #[ignore = "fails"]
+    fn handler_is_dropped() {
+        crate::abandoning::replicas(false).sweep(30);
+    }
+
+    #[test]
+    #[ignore = "fails"]
     fn value_is_cut() {
         crate::values::run(crate::values::store(|value| value.truncate(100)));
     }

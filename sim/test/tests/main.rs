@@ -1,5 +1,6 @@
 //! Tests as users write them.
 
+mod abandoning;
 mod claims;
 mod clusters;
 mod convergence;

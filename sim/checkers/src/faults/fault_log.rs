@@ -18,7 +18,7 @@ mod windows;
 use std::fmt;
 
 use netsplit::sorted::SharedSort;
-use netsplit::{NodeId, SortedMap, SortedSet, Span, Time};
+use netsplit::{NodeId, OpId, SortedMap, SortedSet, Span, Time};
 
 pub use self::excuses::Cause;
 use self::excuses::Excuses;
@@ -71,6 +71,8 @@ pub struct FaultLog {
     pub all_overwritten_after: Option<Time>,
     /// Messages that full queues have dropped.
     pub queue_drops: QueueDrops,
+    /// The operations that clients were to give up before their responses were due.
+    pub abandoned: SortedSet<OpId>,
     /// The members that each server has held alive.
     pub views: ViewLog,
     usual_delays: Option<UsualDelays>,

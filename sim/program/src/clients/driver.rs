@@ -8,6 +8,7 @@ use netsplit::{NodeId, Now, OpId, Outcome, Span, Time};
 use netsplit_histories::{Datum, Op};
 pub use netsplit_supervisor::{Arrival, ConnectionId, Departure, Segment};
 use netsplit_testbed::AnyMode;
+use netsplit_testbed::world::Abandonment;
 use netsplit_testbed::world::director::Orders;
 
 use netsplit_workloads::calls::{Request, Response};
@@ -26,8 +27,8 @@ pub enum DriverInput {
     Wake,
     /// Something has come for one of its sockets.
     Arrival(Arrival),
-    /// It has an operation to do.
-    Request(OpId, Request),
+    /// It has an operation to do, and to give up if a fault wants that.
+    Request(OpId, Request, Option<Abandonment>),
 }
 
 /// What a driver does in a step.
@@ -129,7 +130,7 @@ impl Client for Driven {
             (Some(client), _) => client.invoke(op, io),
             (None, Some((id, call))) => {
                 let request = Request::Call(call.clone(), io.named_server);
-                self.step(DriverInput::Request(id, request), io);
+                self.step(DriverInput::Request(id, request, io.abandonment), io);
             }
             (None, None) => {}
         }

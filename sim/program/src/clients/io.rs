@@ -6,6 +6,7 @@ use std::fmt::Display;
 use netsplit::{NodeId, Now, OpId, Span};
 use netsplit_histories::Op;
 use netsplit_supervisor::{Arrival, Departure};
+use netsplit_testbed::world::Abandonment;
 use netsplit_workloads::calls::{Answer, Call};
 
 use crate::templates::Node;
@@ -54,6 +55,8 @@ pub struct Io<'a> {
     pub(crate) nodes: &'a BTreeMap<NodeId, Node>,
     pub(crate) asked: &'a [NodeId],
     pub(crate) open: Option<(OpId, &'a Call)>,
+    /// How a driver gives up the open operation, if a fault wants that.
+    pub(crate) abandonment: Option<Abandonment>,
     pub(crate) effects: Effects,
 }
 

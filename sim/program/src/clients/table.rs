@@ -207,6 +207,7 @@ impl Table<'_> {
             nodes: self.nodes,
             asked: self.asked,
             open: Some((OpId(0), call)),
+            abandonment: None,
             effects: Effects::default(),
         }
     }

@@ -3,6 +3,7 @@
 //!
 //! It never repeats a request, since it cannot know whether that is safe. The first client also runs the commands of the setup.
 
+mod abandoning;
 mod commands;
 mod contents;
 mod observing;
@@ -22,6 +23,7 @@ use netsplit_testbed::random::{Key, Purpose, Stream};
 use netsplit_testbed::scenario::Invocation;
 use netsplit_testbed::world::director::Order;
 
+use self::abandoning::Abandoning;
 use self::commands::Running;
 use netsplit_workloads::calls::{self, Look, Request, Response};
 
@@ -58,6 +60,7 @@ fn io<'a>(system: &'a Description, nodes: &'a Nodes, me: NodeId, now: Now) -> Io
         nodes,
         asked: &system.asked,
         open: None,
+        abandonment: None,
         effects: Effects::default(),
     }
 }
@@ -78,6 +81,7 @@ pub(crate) struct Client {
     /// An operation that waits for the start of the servers.
     held: Option<(OpId, Request)>,
     open: Option<(OpId, Call)>,
+    abandoning: Option<Abandoning>,
     /// Its open read, if it is an observer.
     look: Option<Look>,
     /// Whether it waits for [`BACKOFF`].
@@ -97,6 +101,7 @@ impl Client {
     /// The request for an operation of the workload, or else for a command.
     pub(crate) fn request(&mut self, asked: Invocation<'_>) -> Option<Request> {
         let (name, client) = (asked.name, self.me.number() as usize - 1);
+        self.abandoning = asked.abandonment.map(Abandoning::Planned);
         if self.system.options.commands.contains_key(name) {
             return Some(Request::Command(name.to_owned(), asked.servers.to_vec()));
         }
@@ -200,6 +205,9 @@ impl Client {
         let mut io = io(&self.system, &run.nodes, self.me, now);
         (io.server, io.open) = (self.asked, self.open.as_ref().map(|(op, call)| (*op, call)));
         io.named_server = self.named_server;
+        if let Some(Abandoning::Planned(abandonment)) = self.abandoning {
+            io.abandonment = Some(abandonment);
+        }
         match (input, io.op()) {
             (Some(input), _) => {
                 if let clients::Input::Timeout(why) = &input {
@@ -211,6 +219,7 @@ impl Client {
             (None, None) => {}
         }
         let mut effects = io.effects;
+        self.follow_abandonment(&mut effects, out);
         if let Some(sent) = effects.sent.take() {
             self.sent = sent;
         }
@@ -290,8 +299,10 @@ impl Client {
             match &mut outcome {
                 Outcome::Ok(response) => self.succeed(run, call, response),
                 _ if self.system.client.is_driver => {}
+                _ if self.has_abandoned() => trace_exchange(format_args!("abandons {op}")),
                 _ => self.back_off(run, &asked(), &text, effects, out),
             }
+            self.abandoning = None;
             out.respond(*op, outcome);
         }
         if run.evidence.ends_trial() {
@@ -443,6 +454,7 @@ impl Process for Client {
             named_server: None,
             held: None,
             open: None,
+            abandoning: None,
             look: None,
             is_backing_off: false,
             client: (system.client.start)(start),
@@ -476,6 +488,7 @@ impl Process for Client {
             Input::Fired(Timer::Wake(_)) => self.run_program(run, now, out),
             Input::Fired(Timer::Setup) => self.watch_setup(run, out),
             Input::Fired(Timer::CommandTimeout) => self.end_command(run, None, out),
+            Input::Fired(Timer::Abandon) => self.abandon(run, now, out),
             Input::Fired(Timer::Timeout) => {
                 let why = format!(
                     "has not answered within {}",

@@ -17,7 +17,7 @@ use crate::system::mode::System;
 use crate::system::shared::{Dial, Run};
 
 /// The bytes in a segment of TCP on Ethernet. A longer write is now and then cut at a multiple, so that it arrives in parts.
-const SEGMENT_BYTES: usize = 1448;
+pub(super) const SEGMENT_BYTES: usize = 1448;
 
 /// Who on a node has a connection.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]

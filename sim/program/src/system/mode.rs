@@ -34,6 +34,8 @@ pub(crate) enum Timer {
     Health,
     /// A client gives up its operation.
     Timeout,
+    /// The same before the response is due, since a fault wants that.
+    Abandon,
     /// A client gives up a command.
     CommandTimeout,
 }

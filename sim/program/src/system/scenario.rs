@@ -228,6 +228,11 @@ impl SystemScenario {
         self.system.has_composer()
     }
 
+    /// Whether its clients are programs.
+    pub(super) fn has_client_program(&self) -> bool {
+        self.system.client.program.is_some()
+    }
+
     /// Whether a request has `padding`.
     pub(super) fn has_padding(&self) -> bool {
         !self.system.client.padded.is_empty()

@@ -48,6 +48,10 @@ pub(super) fn generator(
             generator = generator.edited(opaque::padding_edit(&original));
         }
     }
+    // Such a client is killed to give up, and each new start costs as much as hundreds of operations.
+    if original.has_client_program() {
+        generator = generator.without_faults(&["abandon"]);
+    }
     if let Some(bug) = overrides.bug.map(Value::from) {
         generator =
             generator.edited(move |document| document.set(&["options", "bug"], Some(bug.clone())));

@@ -234,6 +234,7 @@ pub(super) fn of(options: &Options) -> Vocabulary {
             damaged_files: owned(&class.damaged_files),
         };
     }
+    vocabulary.clients_abandon = !options.is_autonomous();
     vocabulary.roles = roles.into_iter().map(Name::from).collect();
     vocabulary.events = events.into_iter().map(Name::from).collect();
     let named = options.operations().filter(|_| options.names_workload());

@@ -73,6 +73,8 @@ pub enum Facility {
     Clock,
     /// The name service.
     NameService,
+    /// Clients that can give up an operation.
+    Clients,
     /// Real servers, with their signals, files and versions.
     Operator,
 }

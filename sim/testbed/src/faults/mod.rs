@@ -3,6 +3,7 @@
 //! A file has a [`FaultKind`] for each of its keys, which reads, generates and shrinks it, and a `Behavior`, which describes
 //! a [`Fault`], binds its targets to nodes when it begins, and names its `FaultAction`. The world knows only these actions.
 
+mod abandon;
 mod clock;
 mod crash;
 mod crash_at;
@@ -79,6 +80,7 @@ pub const KINDS: &[&[FaultKind]] = &[
     clock::KINDS,
     dns::KINDS,
     drop_queue::KINDS,
+    abandon::KINDS,
     operator::KINDS,
 ];
 
@@ -203,6 +205,13 @@ pub enum Fault {
         /// Share of its items, rounded up.
         share: Chance,
     },
+    /// Clients give up operations while a server works on them.
+    Abandon {
+        /// Targets.
+        on: Group,
+        /// Share of their operations that an abandoned one precedes.
+        share: Chance,
+    },
     /// Something is done to real servers.
     Operate {
         /// Targets.
@@ -296,6 +305,7 @@ impl Fault {
             Fault::DropQueue { on, queue, share } => {
                 (vec![on], Box::new(drop_queue::DropQueue(queue, *share)))
             }
+            Fault::Abandon { on, share } => (vec![on], Box::new(abandon::Abandon(*share))),
             Fault::Operate { on, operation } => (vec![on], Box::new(operation)),
             Fault::Step { by, on, action } => {
                 ([by].into_iter().chain(on).collect(), Box::new(action))
@@ -376,6 +386,7 @@ pub(crate) enum FaultAction {
     DnsRemove,
     Dns(DnsFault),
     DropQueue(&'static str, Chance),
+    Abandon(Chance),
     /// Tells running servers what the [`Operation`] of the fault says.
     Tell,
     Invoke(StepAction),
@@ -406,6 +417,7 @@ impl FaultAction {
             Down(how) => Category::Down(*how),
             CrashTrigger(_) => Category::Down(CrashKind::Crash),
             Pause | SlowCpu(_) | Disk(_) | Clock(_) | DnsRemove | Dns(_) => Category::Node,
+            Abandon(_) => Category::Node,
             ResetStreams | DropQueue(..) | Tell | Invoke(_) => Category::Instant,
         }
     }

@@ -24,6 +24,8 @@ pub struct ModeFacts {
     pub(crate) streams: bool,
     /// Whether its clients do.
     pub(crate) client_streams: bool,
+    /// Whether its clients can give up an operation when a fault wants that.
+    pub(crate) clients_abandon: bool,
     /// Whether late reports of flushes do no harm.
     pub(crate) compares_flushes: bool,
     /// Kinds of messages.

@@ -57,7 +57,8 @@ pub(super) fn covers(names: &[&str], kind: &FaultKind) -> bool {
 
 /// Keys of the faults that a system which survives these does not get.
 pub(super) fn excluded(names: &[&str]) -> impl Iterator<Item = &'static str> {
-    let kinds = kinds().filter(|kind| !covers(names, kind));
+    // Every server has to survive its clients.
+    let kinds = kinds().filter(|kind| !covers(names, kind) && kind.needs != Facility::Clients);
     let packets = PACKET_FAULTS.into_iter();
     let packets = packets.filter(|key| !names.contains(&key.trim_start_matches("late_")));
     kinds.map(|kind| kind.key).chain(packets)

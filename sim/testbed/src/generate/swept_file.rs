@@ -158,6 +158,7 @@ impl ScenarioGenerator {
         }));
         let possible = fault_kinds::possible(&self.mode, setup);
         let own = setup.faults.iter().zip(&setup.fault_keys);
+        let own = own.filter(|(spec, _)| !spec.is_abandonment());
         let own =
             own.filter(|(spec, key)| !spec.is_step() && possible.iter().all(|it| it.key != **key));
         sentences.extend(quoted(own.map(|(_, key)| key.to_string()).collect()).map(|names| {

@@ -152,7 +152,7 @@ impl Requests<'_> {
         let of_kind =
             |is_read| {
                 let kind = |it: &Header| self.setup.workload.kinds[usize::from(it.operation)];
-                Vec::from_iter(self.headers.clone().filter(|it| {
+                Vec::from_iter(self.awaited().filter(|it| {
                     kind(it) != OpKind::Admin && (kind(it) == OpKind::Read) == is_read
                 }))
             };

@@ -67,12 +67,12 @@ impl fmt::Display for PartialOutage {
     }
 }
 
-/// Times in which faults were active. Steps are none.
+/// Times in which faults were active. Steps are none, and neither are clients that give up.
 pub(super) fn fault_times(setup: &Setup, records: &[FaultRecord]) -> Vec<Range<Time>> {
     let spec = |record: &FaultRecord| setup.faults.get(record.spec?);
     let faults = records
         .iter()
-        .filter(|it| spec(it).is_none_or(|it| !it.is_step()));
+        .filter(|it| spec(it).is_none_or(|it| !it.is_step() && !it.is_abandonment()));
     let parts = faults
         .flat_map(|it| &it.parts)
         .filter(|it| it.from < Time::NEVER);
@@ -91,6 +91,12 @@ pub(super) struct Requests<'a> {
 }
 
 impl Requests<'_> {
+    /// The operations but for those that clients have abandoned.
+    pub(super) fn awaited(&self) -> impl Iterator<Item = Header> {
+        let counts = |it: &Header| it.returned().is_some() || !self.log.abandoned.contains(&it.op);
+        self.headers.clone().filter(counts)
+    }
+
     fn is_admin(&self, operation: u8) -> bool {
         self.setup.workload.kinds[usize::from(operation)] == OpKind::Admin
     }
@@ -117,7 +123,7 @@ impl Requests<'_> {
     pub(super) fn outages(&self) -> (Outages, Waits) {
         let only_admin = self.headers.clone().all(|it| self.is_admin(it.operation));
         let counts = |operation| only_admin || !self.is_admin(operation);
-        let mut operations = self.headers.clone().filter(|it| counts(it.operation));
+        let mut operations = self.awaited().filter(|it| counts(it.operation));
         let (mut outages, started) = self.outages_among(
             &mut operations,
             &counts,
@@ -139,7 +145,7 @@ impl Requests<'_> {
     pub(super) fn long_outage(&self, whole: &Outages) -> Option<Violation> {
         let limit = self.setup.expect.unavailable?;
         let of_kind = |(kind, name): (u8, &crate::name::Name)| {
-            let mut operations = self.headers.clone().filter(|it| it.operation == kind);
+            let mut operations = self.awaited().filter(|it| it.operation == kind);
             let (outages, _) =
                 self.outages_among(&mut operations, &|it| it == kind, (Some(limit), true));
             outages.beyond(limit, &format!("`{name}`"))
@@ -158,11 +164,7 @@ impl Requests<'_> {
     /// The longest outage of a single client, if it is much longer than those of all, with the clients that shared it.
     pub(super) fn of_some_clients(&self, seed: u64, whole: Outages) -> Option<PartialOutage> {
         let mut by_client: SortedMap<NodeId, Vec<Header>> = SortedMap::new();
-        for header in self
-            .headers
-            .clone()
-            .filter(|it| !self.is_admin(it.operation))
-        {
+        for header in self.awaited().filter(|it| !self.is_admin(it.operation)) {
             by_client.entry(header.client).or_default().push(header);
         }
         let all = by_client.len();

@@ -245,6 +245,7 @@ fn facts_of<M: Mode>() -> ModeFacts {
         queues: M::EXTRAS.queues.to_vec(),
         streams: M::STREAMS,
         client_streams: M::CLIENT_STREAMS && has_clients,
+        clients_abandon: false,
         compares_flushes: M::EXTRAS.compares_flushes,
         messages: <M::Message as Kinds>::KINDS,
         excluded_faults: M::EXCLUDED_FAULTS.to_vec(),

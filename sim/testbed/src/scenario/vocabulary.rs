@@ -22,6 +22,8 @@ pub struct Vocabulary {
     pub operations: Vec<OperationInfo>,
     /// Operations of an operator, for servers of any class. They follow the others, and get their requests in the same way.
     pub commands: Vec<Name>,
+    /// Whether the clients obey the [`abandonment`](super::Invocation::abandonment) of an operation.
+    pub clients_abandon: bool,
 }
 
 impl Vocabulary {
@@ -31,6 +33,7 @@ impl Vocabulary {
             mode.facts.servers.clone_from(&self.servers);
         }
         mode.vocabulary = Some(self.clone());
+        mode.facts.clients_abandon = self.clients_abandon;
         mode.facts.queues.clone_from(&self.queues);
         mode.facts.roles.clone_from(&self.roles);
         mode.events.clone_from(&self.events);

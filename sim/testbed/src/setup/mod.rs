@@ -69,6 +69,8 @@ pub struct Invocation<'a> {
     pub servers: &'a [NodeId],
     /// Whether it is one of the reads of every key.
     pub is_final_read: bool,
+    /// How its client gives it up, if a fault wants that.
+    pub abandonment: Option<crate::world::Abandonment>,
 }
 
 /// A scenario without the types of its mode.

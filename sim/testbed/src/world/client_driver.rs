@@ -118,6 +118,11 @@ impl ClientDriver {
         self.workload.is_in_final_reads() || self.audit.is_reading()
     }
 
+    /// Lets a client invoke its next operation as soon as its present one has ended.
+    pub(crate) fn make_overdue(&mut self, client: usize) {
+        self.overdue[client] = true;
+    }
+
     /// Whether a step may take a client. With an overdue operation, `invoke_next` decides which goes first.
     pub(crate) fn is_free(&self, client: usize) -> bool {
         self.open[client].is_none() && !self.overdue[client]
@@ -151,6 +156,9 @@ impl Environment<'_> {
         let is_quiet = self.clients.workload.is_quiet(self.now);
         if machine.up && machine.pause_faults == 0 && !is_quiet {
             let generated = self.clients.workload.next_op(client, self.now);
+            if self.invoke_abandoned(nodes, client, generated) {
+                return;
+            }
             nodes.invoke(self, client, generated, &[]);
         }
         let next = self.clients.workload.next_time(client, self.now);

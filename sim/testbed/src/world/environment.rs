@@ -386,6 +386,7 @@ impl<'a> Environment<'a> {
             args: generated.args,
             servers,
             is_final_read: self.clients.reads_every_key(),
+            abandonment: self.schedule.abandoning.present,
         }
     }
 

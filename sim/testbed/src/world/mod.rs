@@ -56,6 +56,7 @@ pub use self::guarantees::{
 };
 pub use self::host::lifecycle::{GracefulStops, StoppedProcess};
 pub use self::host::{clock, cpu, disk};
+pub use self::nemesis::abandonment::Abandonment;
 pub use self::nemesis::{FaultCount, FaultPart, FaultRecord, StruckRepetition, director, recovery};
 pub use self::net::{dns, network, streams};
 pub use self::nodes::Inspector;

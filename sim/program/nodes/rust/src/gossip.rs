@@ -5,6 +5,7 @@
 //! - `cuts`, `extends`, `changes`: it damages each value of more than [`LARGE`] bytes that a client writes
 //! - `cuts-copies`: it cuts such a value from a peer
 //! - `numbers`: it keeps only the digits of a value
+//! - `takes-parts`: it takes the beginning of a body for all of it, if the connection ends there
 //! - `cancels`: if the client has gone during the sync, its write is not queued
 
 #![expect(
@@ -21,7 +22,7 @@ use std::sync::mpsc::{self, Receiver, Sender};
 use std::thread;
 use std::time::{Duration, SystemTime};
 
-use super::{receive, send};
+use super::{receive, receive_part, send};
 
 const LARGE: usize = 100;
 
@@ -86,7 +87,10 @@ impl Replica<'_> {
     fn converse(&self, stream: &TcpStream) -> io::Result<()> {
         let mut reader = BufReader::new(stream);
         loop {
-            let (first, mut body) = receive(&mut reader)?;
+            let (first, mut body) = match self.has("takes-parts") {
+                true => receive_part(&mut reader).map(|(first, body, _)| (first, body))?,
+                false => receive(&mut reader)?,
+            };
             let (status, answer) = match Vec::from_iter(first.split(' '))[..] {
                 ["GET", key, _] => ("200 OK", self.get(key)),
                 ["COPY", key, time] => {

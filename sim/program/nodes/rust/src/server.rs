@@ -12,7 +12,7 @@ mod gossip;
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
-use std::io::{self, BufRead, BufReader, Write};
+use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -97,6 +97,13 @@ fn checksum(entry: &str) -> String {
 
 /// The first line of a request or a response, and its body.
 fn receive(stream: &mut impl BufRead) -> io::Result<(String, String)> {
+    let (first, body, is_whole) = receive_part(stream)?;
+    let whole = is_whole.then_some((first, body));
+    Ok(whole.ok_or(io::ErrorKind::UnexpectedEof)?)
+}
+
+/// The same with as much of the body as has come, and whether that is all.
+fn receive_part(stream: &mut impl BufRead) -> io::Result<(String, String, bool)> {
     let mut lines = stream.lines();
     let mut head = Vec::new();
     while let line = lines.next().ok_or(io::ErrorKind::UnexpectedEof)??
@@ -108,11 +115,10 @@ fn receive(stream: &mut impl BufRead) -> io::Result<(String, String)> {
         let line = line.to_lowercase();
         line.strip_prefix("content-length: ")?.parse().ok()
     };
-    let mut body = vec![0; head.iter().find_map(length).unwrap_or(0)];
-    stream.read_exact(&mut body)?;
-    let body = String::from_utf8(body).map_err(io::Error::other)?;
+    let (mut body, length) = (String::new(), head.iter().find_map(length).unwrap_or(0));
+    let is_whole = stream.take(length).read_to_string(&mut body)? as u64 == length;
     let first = head.into_iter().next();
-    Ok((first.ok_or(io::ErrorKind::UnexpectedEof)?, body))
+    Ok((first.ok_or(io::ErrorKind::UnexpectedEof)?, body, is_whole))
 }
 
 fn send(mut stream: &TcpStream, first: &str, body: &str) -> io::Result<()> {

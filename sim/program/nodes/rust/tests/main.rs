@@ -1,5 +1,6 @@
 //! The modes `program` and `system`, and `maelstrom test`, with real nodes under the supervisor. Where that does not work, there are no tests.
 
+mod abandoning;
 mod commands;
 mod explanations;
 mod extends;
@@ -59,6 +60,7 @@ fn main() -> ExitCode {
         faults::all,
         misbehaviour::all,
         operators::all,
+        abandoning::all,
         commands::all,
         explanations::all,
         extends::all,

@@ -25,7 +25,7 @@ get = "GET /{{ key }}"
 put = { request = "PUT /{{ key }}", body = "{{ value }}" }
 "#;
 
-const PADDED: (&str, &str) = ("{{ value }}", "{{ value }}{{ padding }}");
+pub(crate) const PADDED: (&str, &str) = ("{{ value }}", "{{ value }}{{ padding }}");
 const LARGE: (&str, &str) = ("keys = 2", "keys = 2, value = '256B'");
 const ALL_SIZES: (&str, &str) = (
     "keys = 2",

@@ -65,6 +65,7 @@ impl<C: Client> Host<C> {
             nodes: &BTreeMap::from([(id, Node { id, address, class })]),
             asked: &[id],
             open: self.open.as_ref().map(|(id, call)| (*id, call)),
+            abandonment: None,
             effects: Effects::default(),
         };
         work(&mut self.client, &mut io);

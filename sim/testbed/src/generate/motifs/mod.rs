@@ -11,6 +11,7 @@ mod blackout;
 mod damaged_heir;
 mod dense;
 mod handover;
+mod impatient_clients;
 mod last_power_loss;
 mod late_links;
 mod lost_backlog;
@@ -76,6 +77,7 @@ const THROUGHOUT: &[Motif] = &[
     quiet_end::DEAD_CLIENT,
     quiet_end::DEAD_MEMBER,
     last_power_loss::MOTIF,
+    impatient_clients::MOTIF,
 ];
 
 /// A coupled motif gets at least so many beats.

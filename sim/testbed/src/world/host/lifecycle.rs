@@ -128,8 +128,10 @@ impl Environment<'_> {
         let machine = &self.machines[slot];
         machine.disk_ever_damaged
             || self.schedule.records.iter().rev().any(|fault| {
-                fault.at >= machine.started
-                    || fault.parts.iter().any(|part| part.until > machine.started)
+                let spec = fault.spec.and_then(|spec| self.setup.faults.get(spec));
+                let is_recent = fault.at >= machine.started
+                    || fault.parts.iter().any(|part| part.until > machine.started);
+                is_recent && spec.is_none_or(|spec| !spec.is_abandonment())
             })
     }
 

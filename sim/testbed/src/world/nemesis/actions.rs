@@ -35,6 +35,7 @@ impl FaultAction {
             Down(_) | CrashTrigger(_) => Healing::Together,
             ResetStreams | DropQueue(..) | Tell | Invoke(_) => Healing::Together,
             SlowCpu(_) | Disk(_) | Clock(_) | DnsRemove | Dns(_) => Healing::Ends,
+            Abandon(_) => Healing::Ends,
             Pause => Healing::EndsLast,
         }
     }
@@ -81,6 +82,7 @@ impl Environment<'_> {
             }
             Cut(_) | CutOneWay | LinkRule(_) | Clog | Down(_) | CrashTrigger(_) => return Ok(()),
             Pause | SlowCpu(_) | Disk(_) | Clock(_) | Dns(_) | Tell => return Ok(()),
+            Abandon(_) => return Ok(()),
         };
         fits.then_some(()).ok_or(why)
     }
@@ -113,6 +115,7 @@ impl Environment<'_> {
         match this.action {
             LinkRule(_) => Some(self.network.has_applied((fault, part)).into()),
             Disk(_) => Some(groups[0].iter().map(accesses).sum()),
+            Abandon(_) => Some(self.log.abandoned.len() as u64),
             Dns(_) => Some(self.dns.lookups(&groups[0])),
             DnsRemove => Some(self.dns.lookups(&Vec::from_iter(0..self.ids.len()))),
             Cut(_) | CutOneWay | Clog | StallStreams(_) | ResetStreams | Down(_) => None,
@@ -139,6 +142,8 @@ impl Environment<'_> {
                 let node = |slot: &usize| Scope::Node(self.ids[*slot]);
                 groups.iter().flatten().map(node).collect()
             }
+            // It excuses nothing.
+            Abandon(_) => return,
             // Crashes are logged when they happen.
             Down(_) | CrashTrigger(_) | Invoke(_) => return,
         };
@@ -219,6 +224,7 @@ impl Environment<'_> {
                 });
                 self.stall_streams(nodes, part, stall);
             }
+            Abandon(_) => self.schedule.abandoning.toggle(part, begin),
             DnsRemove => self.dns.set_removed(targets, begin),
             Dns(fault) if begin => self.dns.begin(part, targets, fault),
             Dns(_) => self.dns.end(part, targets),

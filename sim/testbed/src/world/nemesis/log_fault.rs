@@ -47,6 +47,7 @@ impl Environment<'_> {
             FaultAction::Down(_)
             | FaultAction::CrashTrigger(_)
             | FaultAction::Invoke(_)
+            | FaultAction::Abandon(_)
             | FaultAction::Clock(_) => {}
             FaultAction::Pause if !groups[0].iter().any(is_server) => {}
             FaultAction::Pause if begin => self.log_progress(nodes, &groups[0], false),

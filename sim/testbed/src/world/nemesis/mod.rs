@@ -7,6 +7,7 @@
 //! A fault without a matching target waits for one. Other faults of the same specification that become due meanwhile are
 //! skipped. A fault that waits for an event starts after the first occurrence at which its targets match.
 
+pub(super) mod abandonment;
 mod actions;
 mod count;
 mod crash_points;
@@ -66,6 +67,7 @@ pub(crate) struct FaultSchedule {
     waiting: SortedMap<usize, usize>,
     /// Faults that wait for an event, in the order in which they began to.
     triggers: Vec<usize>,
+    pub(crate) abandoning: abandonment::Abandoning,
 }
 
 /// Scheduled fault.
@@ -173,6 +175,7 @@ impl FaultSchedule {
             ended: Time::NEVER,
             waiting: SortedMap::new(),
             triggers: Vec::new(),
+            abandoning: abandonment::Abandoning::default(),
         }
     }
 
