@@ -75,13 +75,24 @@ fn queue_of_a_binary_is_a_mistake_of_the_test() {
         .test(async |sim| sim.drop_queue("n1", "outbox"));
 }
 
-#[test]
-fn store_is_linearizable() {
-    let sim = cluster(&[]).kv_clients(
+fn with_clients() -> Sim {
+    cluster(&[]).kv_clients(
         async |server, key| http(&server, "GET", &key, "").await,
         async |server, key, value| http(&server, "PUT", &key, &value).await,
-    );
-    sim.sweep(4);
+    )
+}
+
+#[test]
+fn store_is_linearizable() {
+    with_clients().sweep(4);
+}
+
+#[test]
+fn store_keeps_large_values_while_clients_give_up() {
+    let settings = "workload.other_values = ['0B', '70KiB']
+        fault = [{ at = '0s', for = '2s', abandon = { on = 'clients' } }]";
+    let sim = with_clients().settings(settings).seeds(0..2);
+    sim.test(async |_| netsplit_test::time::sleep(secs(2)).await);
 }
 
 const CLIENT: &str = r#"
