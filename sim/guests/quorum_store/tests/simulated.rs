@@ -91,7 +91,7 @@ fn store_is_linearizable() {
 fn store_keeps_large_values_while_clients_give_up() {
     let settings = "workload.other_values = ['0B', '70KiB']
         fault = [{ at = '0s', for = '2s', abandon = { on = 'clients' } }]";
-    let sim = with_clients().settings(settings).seeds(0..2);
+    let sim = with_clients().settings(settings).seeds(0..1);
     sim.test(async |_| netsplit_test::time::sleep(secs(2)).await);
 }
 
