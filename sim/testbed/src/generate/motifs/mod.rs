@@ -15,6 +15,7 @@ mod cut_connections;
 mod damaged_heir;
 mod dense;
 mod handover;
+mod impatient_clients;
 mod last_power_loss;
 mod last_write;
 mod late_links;
@@ -102,6 +103,7 @@ const THROUGHOUT: &[Motif] = &[
     quiet_end::DEAD_CLIENT,
     quiet_end::DEAD_MEMBER,
     last_power_loss::MOTIF,
+    impatient_clients::MOTIF,
 ];
 
 /// A coupled motif gets at least so many beats.
