@@ -5,8 +5,8 @@
 //! silence of the clients that outlasts the bound, before the recovery writes, and after that.
 //!
 //! The bound begins when every server has answered a read, since a server that still starts cannot catch up. The network then loses
-//! no packets, and TCP sends at once what it had to repeat. Until the bound has passed, every second key is watched, to measure how long
-//! the replicas take. The other keys are left alone, since a read can repair its key.
+//! no packets, and TCP sends at once what it had to repeat. Until the bound has passed, some keys are watched, to measure how long
+//! the replicas take. Every second key is left alone, since a read can repair its key.
 
 use std::collections::VecDeque;
 
@@ -23,6 +23,8 @@ use crate::load::{GeneratedOp, Replica};
 const LEAST_WAIT: Span = Span::millis(2);
 /// A key that differs is read again after this part of the time so far. That is the precision of the measurement.
 const WAITS_PER_TIME: u64 = 5;
+/// Only so many keys are watched, those that were written last.
+const MOST_WATCHED: usize = 16;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 enum Step {
@@ -297,6 +299,7 @@ impl Environment<'_> {
         comparisons.step = Step::Watching(now);
         comparisons.lagging = comparisons.newest_first();
         comparisons.lagging.retain(|key| key.0 % 2 == last.0 % 2);
+        comparisons.lagging.truncate(MOST_WATCHED);
         comparisons.agreed = (!comparisons.lagging.is_empty()).then_some(now);
         comparisons.read(&comparisons.lagging.clone(), now);
         nodes.schedule(now + bound, EnvEvent::Compare);
