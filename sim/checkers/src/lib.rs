@@ -32,9 +32,7 @@ mod util;
 
 pub use self::faults::{fault_log, view_log};
 pub use self::findings::{Anomaly, Edge, Figure, Findings};
-pub use self::guarantees::{
-    availability, bounded_loss, last_write_wins, membership, service_registry,
-};
+pub use self::guarantees::{availability, bounded_loss, membership, service_registry};
 pub use self::history::append_log;
 pub use self::history::call::Call;
 pub use self::history::checker_histories::CheckerHistories;

@@ -26,7 +26,7 @@ pub(crate) mod bounded_staleness;
 mod custom;
 pub(crate) mod durable;
 pub(crate) mod exactly_once;
-pub mod last_write_wins;
+mod last_write_wins;
 mod linearizable;
 pub mod membership;
 pub(crate) mod monotonic;

@@ -43,6 +43,8 @@ pub(super) struct Constraints<'a> {
     pub(super) phantom: Option<&'a Call>,
     /// The number of reads that must show more than the initial absence.
     pub(super) bounded_reads: u64,
+    /// Whether a comparison must show a write.
+    pub(super) has_compared_write: bool,
 }
 
 /// Operations that have returned and that no other follows yet, each with the node that it has left.
@@ -95,6 +97,8 @@ impl<'a> Constraints<'a> {
                 if rule.compares(call) {
                     let all = facts(written.values(), call, true);
                     before.extend(all.filter(|(_, fact)| rule.is_due(fact.earlier, call)));
+                    constraints.has_compared_write |=
+                        before.iter().any(|(_, fact)| fact.is_comparison);
                     before.sort_by_number(|(_, fact)| fact.earlier.returned);
                 }
                 nodes[index] = constraints.add_call(call, nodes[index], &before);

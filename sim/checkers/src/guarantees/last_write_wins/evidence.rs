@@ -141,20 +141,31 @@ impl Fact<'_> {
 
     /// As in `n1 had v6 before v7`.
     fn as_reason(&self) -> String {
-        let (older, newer) = (version(self.earlier), version(self.later));
+        let older = version(self.earlier);
+        let newer = self
+            .later
+            .shown()
+            .map_or_else(|| version(self.later), in_words);
         match self.is_comparison {
             true => self.as_event(),
-            false if self.is_swap() => format!("{newer} replaced {}", shown(self.later)),
+            false if self.is_swap() => {
+                format!("{} replaced {}", version(self.later), shown(self.later))
+            }
             false => format!("{} had {older} before {newer}", server(self.later)),
         }
     }
 }
 
 /// Replaces runs of facts by single ones, and lets neighbours share an operation, wherever the rule allows it.
+///
+/// A fact leads from what one operation has left to what another has met. Those differ for a compare-and-swap, so its own fact stays.
 fn shortened<'a>(rule: Rule<'_>, mut cycle: Vec<Fact<'a>>) -> Vec<Fact<'a>> {
     let mut unchanged = 0;
     while unchanged < cycle.len() {
-        let shortcut = |last: usize| Some((last, rule.fact(cycle[0].earlier, cycle[last].later)?));
+        let shortcut = |last: usize| {
+            let fact = rule.fact(cycle[0].earlier, cycle[last].later)?;
+            (!cycle[0].is_swap() && !cycle[last].is_swap()).then_some((last, fact))
+        };
         if let Some((last, fact)) = (1..cycle.len() - 1).rev().find_map(shortcut) {
             cycle.splice(..=last, [fact]);
             unchanged = 0;
@@ -163,11 +174,19 @@ fn shortened<'a>(rule: Rule<'_>, mut cycle: Vec<Fact<'a>>) -> Vec<Fact<'a>> {
             unchanged += 1;
         }
     }
+    let has_swapped = |call: &Call| call.has_written() && call.shown().is_some();
     for index in 0..cycle.len() {
         let next = (index + 1) % cycle.len();
-        if let Some(fact) = rule.fact(cycle[index].later, cycle[next].later) {
+        let (first, second) = (cycle[index], cycle[next]);
+        if !second.is_swap()
+            && first.is_swap() == has_swapped(first.later)
+            && let Some(fact) = rule.fact(first.later, second.later)
+        {
             cycle[next] = fact;
-        } else if let Some(fact) = rule.fact(cycle[index].earlier, cycle[next].earlier) {
+        } else if !first.is_swap()
+            && second.is_swap() == has_swapped(second.earlier)
+            && let Some(fact) = rule.fact(first.earlier, second.earlier)
+        {
             cycle[index] = fact;
         }
     }
@@ -194,7 +213,7 @@ fn counterexample<'a>(
         };
         let (op, client, request, from) = (call.op, call.client, call.request, call.invoked_at);
         let (server, until) = (server(call), call.returned_at.unwrap_or(from));
-        let line = format!("{op} {client} {request} -> {result} at {server} [{from}, {until}]");
+        let line = format!("{op} {client} {from}..{until} {request} at {server} -> {result}");
         evidence.text.extend(["\n  ", &line]);
         evidence.add_operation(op, Mention::Line(line));
         call.server.cite(&mut evidence);

@@ -100,18 +100,18 @@ type Life = (NodeId, usize);
 
 /// What the rule needs to know beside the calls.
 #[derive(Clone, Copy)]
-pub struct Rule<'a> {
+struct Rule<'a> {
     /// The faults of the run.
-    pub faults: &'a FaultLog,
+    faults: &'a FaultLog,
     /// Whether an acknowledged write must survive a crash of its server.
-    pub durable_writes: bool,
+    durable_writes: bool,
     /// Whether a read belongs to a comparison of the replicas.
-    pub is_compared: &'a dyn Fn(OpId) -> bool,
+    is_compared: &'a dyn Fn(OpId) -> bool,
 }
 
 impl Rule<'_> {
     /// Checks calls, which are in the order of their invocation. The search of each key may visit `budget` states.
-    pub fn check(self, calls: &[Call], budget: u64) -> Findings {
+    fn check(self, calls: &[Call], budget: u64) -> Findings {
         let mut findings = Findings::default();
         for calls in judged_keys(calls) {
             match self.check_key(&calls, budget) {
@@ -149,7 +149,7 @@ impl Rule<'_> {
             let reads = calls.iter().filter(|call| call.shown().is_some());
             judged.concerned += reads.count() as u64;
             judged.judged += constraints.bounded_reads;
-            has_compared |= constraints.edges.iter().any(|edge| edge.fact.is_comparison);
+            has_compared |= constraints.has_compared_write;
         }
         judged.or_lacks(|| (!has_compared).then_some(Requirement::ComparedWrite))
     }
