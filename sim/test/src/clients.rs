@@ -37,6 +37,12 @@ fn with_observers<R>(call: impl FnOnce(&mut Observers, Time) -> R) -> Option<R> 
     ))
 }
 
+/// The server with this host name, or with this name in scenarios.
+fn id_of(server: &str) -> Option<NodeId> {
+    let host = hosts().resolve(server).first().copied();
+    host.or_else(|| server.parse().ok())
+}
+
 impl Clients {
     /// The names of the operations that they do.
     pub(crate) fn operations(&self, options: &Options) -> Vec<&'static str> {
@@ -138,7 +144,7 @@ impl Clients {
                 asked = own;
             }
             let server = named.map_or_else(|| servers[asked].clone(), |it| hosts().name(it));
-            let answerer = names_servers.then(|| hosts().resolve(&server).first().copied());
+            let answerer = id_of(&server).filter(|_| names_servers);
             let outcome = timeout(patience, self.ask(server, call))
                 .await
                 .ok()
@@ -154,7 +160,7 @@ impl Clients {
                 .learn(place, call, ended);
             match outcome {
                 Some(Outcome::Ok(mut response)) => {
-                    response.name_server(answerer.flatten());
+                    response.name_server(answerer);
                     operation.ok(response);
                 }
                 // A `cas` that has not written says nothing against its server.

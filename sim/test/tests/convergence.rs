@@ -9,16 +9,16 @@ use netsplit_test::{self as rt, Sim, millis, secs};
 
 use self::replica::{Replica, ask};
 
-async fn get(server: String, key: String) -> std::io::Result<Option<String>> {
+pub(crate) async fn get(server: String, key: String) -> std::io::Result<Option<String>> {
     let value = ask(&format!("{server}:8080"), &format!("get {key}")).await?;
     Ok(Some(value).filter(|it| !it.is_empty()))
 }
 
-async fn put(server: String, key: String, value: String) -> std::io::Result<String> {
+pub(crate) async fn put(server: String, key: String, value: String) -> std::io::Result<String> {
     ask(&format!("{server}:8080"), &format!("put {key} {value}")).await
 }
 
-fn cluster(repairs: bool) -> Sim {
+pub(crate) fn cluster(repairs: bool) -> Sim {
     Sim::new().servers(3, move |node| async move {
         let replica = Replica::start(node.number, node.peers(8080));
         if repairs {

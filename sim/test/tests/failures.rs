@@ -86,6 +86,18 @@ mod failing {
 
     #[test]
     #[ignore = "fails"]
+    fn crash_loses_writes() {
+        crate::last_write_wins::lose_writes_in_a_crash();
+    }
+
+    #[test]
+    #[ignore = "fails"]
+    fn deletes_are_ignored() {
+        crate::last_write_wins::ignore_deletes();
+    }
+
+    #[test]
+    #[ignore = "fails"]
     fn sets_stay_apart() {
         crate::reports::sets(2)
             .settings("workload.keys = 1")
@@ -300,6 +312,11 @@ fn other_failures_are_explained() {
     for (name, texts) in [
         ("clients_beside_a_script", &["wipe", "linearizable"][..]),
         ("members_never_die", &["dead_detected", "shrunk from"]),
+        ("crash_loses_writes", &["lost write: ", "`durable_writes`"]),
+        (
+            "deletes_are_ignored",
+            &["last_write_wins at ", "acknowledged a delete"],
+        ),
         ("repair_comes_too_late", &["replicas_agree at "]),
         ("sets_stay_apart", &["g-set at", "final read"]),
         ("keys_fork", &["long-fork: expected", "shrunk from"]),

@@ -6,6 +6,7 @@ mod convergence;
 mod escapes;
 mod failures;
 mod faults;
+mod last_write_wins;
 mod reports;
 mod settings;
 #[path = "../src/smallest.rs"]
