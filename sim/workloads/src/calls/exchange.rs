@@ -325,7 +325,7 @@ impl fmt::Display for Response {
             Response::Refused(why) => write!(f, "refused: {why}"),
         }?;
         self.server()
-            .map_or(Ok(()), |server| write!(f, " at {server}"))
+            .map_or(Ok(()), |server| write!(f, " from {server}"))
     }
 }
 

@@ -7,6 +7,7 @@ mod faults;
 mod folder;
 mod harness;
 mod images;
+mod last_write_wins;
 mod matrix;
 mod misbehaviour;
 mod operators;
@@ -63,6 +64,7 @@ fn main() -> ExitCode {
         extends::all,
         harness::all,
         images::all,
+        last_write_wins::all,
         matrix::all,
         stopped::all,
         supervision::all,

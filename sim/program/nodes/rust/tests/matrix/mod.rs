@@ -33,6 +33,7 @@ const MATRIX: &[Row] = &[
     ("durable",          Guarantee(GET_PUT),     [X,          X,            FINAL_ONLY, IDEMPOTENT, X,    X]),
     ("no_phantom_reads", Guarantee(GET_PUT),     [ANY_WRITE,  ANY_WRITE,    ANY_WRITE,  IDEMPOTENT, X,    X]),
     ("replicas_agree",   Guarantee(GET_PUT),     [SAME_LOSS,  X,            FINAL_ONLY, IDEMPOTENT, X,    X]),
+    ("last_write_wins",  Guarantee(KV),          [X,          X,            X,          IDEMPOTENT, X,    X]),
     ("eventual_set",     Guarantee(GET_ADD_SET), [X,          X,            STALE_SET,  X,          X,    X]),
     ("eventual_counter", Guarantee(GET_ADD_SUM), [X,          X,            FINAL_ONLY, X,          X,    X]),
 
