@@ -176,7 +176,6 @@ impl Environment<'_> {
         let targets = groups.first().map_or(&[][..], |group| &group[..]);
         let each = targets.iter().copied();
         if begin {
-            self.log_disk_damage(part.0, targets);
             self.operate(nodes, part.0, targets);
         }
         match action {

@@ -53,8 +53,9 @@ impl Environment<'_> {
         }
     }
 
-    /// Does the operation of a fault to these servers, if it has one.
+    /// Does the operation of a fault to these servers, if it has one, and logs what the fault does to their disks.
     pub(super) fn operate(&mut self, nodes: &mut dyn Processes, fault: usize, slots: &[usize]) {
+        self.log_disk_damage(fault, slots);
         let operation = self.schedule.faults[fault].kind.operation();
         let Some(operation) = operation
             .filter(|_| self.setup.contract.hosts_programs)
