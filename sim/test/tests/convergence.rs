@@ -18,7 +18,7 @@ pub(crate) async fn put(server: String, key: String, value: String) -> std::io::
     ask(&format!("{server}:8080"), &format!("put {key} {value}")).await
 }
 
-fn cluster(repairs: bool) -> Sim {
+pub(crate) fn cluster(repairs: bool) -> Sim {
     Sim::new().servers(3, move |node| async move {
         let replica = Replica::start(node.number, node.peers(8080));
         if repairs {

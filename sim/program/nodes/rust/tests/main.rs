@@ -8,6 +8,7 @@ mod faults;
 mod folder;
 mod harness;
 mod images;
+mod last_write_wins;
 mod matrix;
 mod misbehaviour;
 mod operators;
@@ -67,6 +68,7 @@ fn main() -> ExitCode {
         extends::all,
         harness::all,
         images::all,
+        last_write_wins::all,
         matrix::all,
         relays::all,
         stopped::all,
