@@ -10,10 +10,10 @@ use netsplit_test::{self as rt, Node, Sim, millis, secs};
 
 use crate::convergence::replica::{Replica, ask};
 use crate::convergence::{converging, get, put};
-use crate::failures::expect_panic;
 
 /// Updates are lost at 3.1 s, and the repair at 6 s brings them back.
-fn lose_updates_for_a_while(settings: &str) {
+pub(crate) fn lose_updates_before_a_silence(lasts: &str) {
+    let settings = &format!("load = [{{ at = '3s', for = '{lasts}', rate = '0/s' }}]");
     let sim = converging(true).converges_within(secs(1)).seeds(0..2);
     let sim = sim.settings("workload.keys = 64").settings(settings);
     sim.test(async |sim| {
@@ -27,14 +27,8 @@ fn lose_updates_for_a_while(settings: &str) {
 }
 
 #[test]
-fn silence_shows_what_a_later_repair_hides() {
-    let silence = |lasts| format!("load = [{{ at = '3s', for = '{lasts}', rate = '0/s' }}]");
-    expect_panic(
-        || lose_updates_for_a_while(&silence("2500ms")),
-        &["replicas_agree at 4.", "the replicas differ"],
-    );
-    // A silence that is shorter than the bound is too short to judge.
-    lose_updates_for_a_while(&silence("1s"));
+fn silence_that_is_shorter_than_the_bound_judges_nothing() {
+    lose_updates_before_a_silence("1s");
 }
 
 /// A store that replicates a value only when a client reads it. The largest value wins.
@@ -59,15 +53,12 @@ async fn repair_on_read(node: Node) -> std::io::Result<()> {
     }
 }
 
-#[test]
-fn reads_that_measure_the_time_do_not_repair_every_key() {
-    let test = || {
-        let sim = Sim::new().servers(3, repair_on_read).kv_clients(get, put);
-        let writes = "load = [{ at = '0s', for = '1s', mix = { put = 1 } }]";
-        let sim = sim.converges_within(secs(2)).settings(writes).seeds(0..1);
-        sim.test(async |_| sleep(millis(900)).await);
-    };
-    expect_panic(test, &["replicas_agree at 2.9"]);
+/// Clients only write, so only the reads that measure the time could repair a key before the comparison.
+pub(crate) fn rely_on_reads() {
+    let sim = Sim::new().servers(3, repair_on_read).kv_clients(get, put);
+    let writes = "load = [{ at = '0s', for = '1s', mix = { put = 1 } }]";
+    let sim = sim.converges_within(secs(2)).settings(writes).seeds(0..1);
+    sim.test(async |_| sleep(millis(900)).await);
 }
 
 #[test]

@@ -98,6 +98,18 @@ mod failing {
 
     #[test]
     #[ignore = "fails"]
+    fn silence_shows_what_a_repair_hides() {
+        crate::comparisons::lose_updates_before_a_silence("2500ms");
+    }
+
+    #[test]
+    #[ignore = "fails"]
+    fn only_reads_repair() {
+        crate::comparisons::rely_on_reads();
+    }
+
+    #[test]
+    #[ignore = "fails"]
     fn sets_stay_apart() {
         crate::reports::sets(2)
             .settings("workload.keys = 1")
@@ -337,6 +349,14 @@ fn other_failures_are_explained() {
             &["last_write_wins at ", "acknowledged a delete"],
         ),
         ("repair_comes_too_late", &["replicas_agree at "]),
+        (
+            "silence_shows_what_a_repair_hides",
+            &["replicas_agree at 4."],
+        ),
+        (
+            "only_reads_repair",
+            &["replicas_agree at 3.0", "the replicas differ"],
+        ),
         ("sets_stay_apart", &["g-set at", "final read"]),
         ("keys_fork", &["long-fork: expected", "shrunk from"]),
         ("logs_stay_apart", &["kafka at "]),

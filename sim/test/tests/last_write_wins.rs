@@ -24,8 +24,7 @@ fn checked() -> Sim {
 
 #[test]
 fn store_in_memory_passes_if_its_writes_need_not_survive_a_crash() {
-    let sim = checked().settings("workload.keys = 4");
-    sim.durable_writes(false).sweep(12);
+    checked().durable_writes(false).sweep(12);
 }
 
 #[test]

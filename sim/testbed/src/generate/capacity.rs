@@ -13,6 +13,9 @@ use crate::scenario::Setup;
 const PART_FOR_WRITES: u64 = 2;
 /// All keys can be sent so many times within the bound.
 const COPIES: u64 = 12;
+/// Large values cost processor time. So all keys together, and the writes of one phase, have at most so many bytes.
+const MOST_STORED_BYTES: u64 = 1 << 20;
+const MOST_WRITTEN_BYTES: u64 = 2 << 20;
 /// Any system is expected to take so many keys, and so many operations a second.
 const LEAST_KEYS: u64 = 16;
 const LEAST_RATE: u64 = 20;
@@ -39,16 +42,24 @@ impl Capacity {
         self.bound.as_nanos() / span.as_nanos()
     }
 
-    /// The most keys, up to those that are `wanted`.
-    pub(super) fn keys(&self, wanted: u32) -> u32 {
-        let most = self.times(self.round_trip * 2 * COPIES).max(LEAST_KEYS);
-        most.min(wanted.into()) as u32
+    /// The number of values of this size that streams carry in time, and that stay below a limit of bytes.
+    fn values(&self, value_bytes: u64, limit: u64) -> u64 {
+        let carried = self.times(self.round_trip).saturating_mul(self.window) / COPIES;
+        carried.min(limit) / value_bytes.max(1)
     }
 
-    /// The highest rate for a phase of this length, up to the one that is `wanted`.
-    pub(super) fn rate(&self, wanted: u32, lasts: Span) -> u32 {
+    /// The most keys with values of this size, up to those that are `wanted`.
+    pub(super) fn keys(&self, wanted: u32, value_bytes: u64) -> u32 {
+        let most = self.times(self.round_trip * 2 * COPIES);
+        let most = most.min(self.values(value_bytes, MOST_STORED_BYTES));
+        most.max(LEAST_KEYS).min(wanted.into()) as u32
+    }
+
+    /// The highest rate for a phase of this length with values of this size, up to the one that is `wanted`.
+    pub(super) fn rate(&self, wanted: u32, lasts: Span, value_bytes: u64) -> u32 {
         let writes = self.times((self.round_trip * 2 + self.flush) * PART_FOR_WRITES);
-        let most = writes.saturating_mul(1000) / (lasts.as_nanos() / 1_000_000).max(1);
+        let writes = writes.min(self.values(value_bytes, MOST_WRITTEN_BYTES));
+        let most = writes * 1000 / (lasts.as_nanos() / 1_000_000).max(1);
         most.max(LEAST_RATE).min(wanted.into()) as u32
     }
 

@@ -79,7 +79,8 @@ impl Stage<'_> {
     }
 
     fn add_load(&mut self, lasts: Span, rate: u32, mix: Option<Table>) {
-        let rate = Capacity::of(self.setup, self.pace).rate(rate, lasts);
+        let rate =
+            Capacity::of(self.setup, self.pace).rate(rate, lasts, self.plan.mean_value_bytes);
         let (at, rate) = (self.now(), format!("{rate}/s"));
         self.window.end = at + lasts;
         match self.plan.loads.last_mut() {

@@ -21,9 +21,9 @@ const KEYS: [u32; 3] = [48, 96, 256];
 const SIZES: usize = 45;
 const SMALL_WINDOW: usize = 35;
 
-/// The sizes that such a scenario has in any case, and those of which it has one. They lie beyond the usual sizes of a packet and of buffers.
+/// The sizes that such a scenario has in any case, and those of which it has one, with their weights. They lie beyond the usual sizes of a packet and of buffers.
 const SMALL_SIZES: [&str; 3] = ["100B", "600B", "5KiB"];
-const LARGE_SIZES: [u64; 4] = [9 << 10, 20 << 10, 70 << 10, 300 << 10];
+const LARGE_SIZES: [(u64, usize); 4] = [(9 << 10, 1), (20 << 10, 3), (70 << 10, 5), (300 << 10, 1)];
 
 /// With this window a few dozen small messages fill a stream, so that a burst reaches the queue before it. Programs have the
 /// buffers of a kernel in any case.
@@ -38,8 +38,8 @@ pub(super) fn apply(plan: &mut Plan, setup: &Setup, pace: &Pace, seed: u64) {
     let takes_more_keys = usize::from(pace.takes_more_keys || workload.keys >= KEYS[2]);
     let weights = [
         (LoadShape::WrittenOnce, 3 * takes_more_keys),
-        (LoadShape::FewWrites, 5 * takes_more_keys),
-        (LoadShape::Usual, 2),
+        (LoadShape::FewWrites, 6 * takes_more_keys),
+        (LoadShape::Usual, 1),
     ];
     let shape = rng.weighted(&weights).unwrap_or_default();
     let puts_per_key = match shape {
@@ -47,49 +47,49 @@ pub(super) fn apply(plan: &mut Plan, setup: &Setup, pace: &Pace, seed: u64) {
         LoadShape::FewWrites => Some(rng.between(2, 4)),
         _ => None,
     };
-    let (servers, capacity) = (setup.servers.len() as u32, Capacity::of(setup, pace));
+    plan.shape = Some(shape);
+    plan.mean_value_bytes = setup.largest_value().into();
+    let capacity = Capacity::of(setup, pace);
+    vary_sizes(plan, (setup, pace), &capacity, rng);
+    let keys = |_| capacity.keys(rng.one(&KEYS), plan.mean_value_bytes);
+    let of_servers = (setup.servers.len() as u32 * CLIENTS_OF_A_SERVER).min(MOST_CLIENTS);
     let load = Load {
         // A file has a single writer on purpose.
         clients: match workload.clients - workload.readers {
             1 => workload.clients,
-            _ => (servers * CLIENTS_OF_A_SERVER)
-                .min(MOST_CLIENTS)
-                .max(workload.clients),
+            _ => of_servers.max(workload.clients),
         },
         readers: workload.readers,
-        keys: puts_per_key.map_or(workload.keys, |_| capacity.keys(rng.one(&KEYS))),
+        keys: puts_per_key.map_or(workload.keys, keys),
         faster: 1,
     };
-    plan.shape = Some(shape);
     let settings = &mut plan.settings;
     load.set(settings, "40/s".to_owned());
     settings.set(&["workload", "puts_per_key"], puts_per_key.map(Value::from));
     settings.set(&["workload", "mix"], Some(mix(setup, rng).into()));
+}
 
-    let carries =
-        |window, bytes_of_key: u64| capacity.carries(u64::from(load.keys) * bytes_of_key, window);
+/// Gives some scenarios values of very different sizes, and some others a small window.
+fn vary_sizes(plan: &mut Plan, (setup, pace): (&Setup, &Pace), capacity: &Capacity, rng: &mut Rng) {
+    let (settings, keys) = (&mut plan.settings, u64::from(KEYS[0]));
+    if settings.at(&["workload", "other_values"]).is_some() {
+        return;
+    }
     // Half of the values have one of the sizes, so one in eight has the large one.
-    let fits = |large: &u64| carries(None, large / 8 + (1 << 10));
-    let large = Vec::from_iter(LARGE_SIZES.into_iter().filter(fits));
-    let is_free = |path: [&str; 2]| settings.at(&path).is_none();
-    if pace.takes_any_value
-        && !large.is_empty()
-        && is_free(["workload", "other_values"])
-        && rng.often(SIZES)
-    {
-        let large = format!(
-            "{}KiB",
-            rng.one(&large[large.len().saturating_sub(2)..]) >> 10
-        );
-        let sizes = Vec::from_iter(SMALL_SIZES.into_iter().chain([&*large]));
+    let mean = |large: u64| large / 8 + (1 << 10);
+    let mut large = LARGE_SIZES.to_vec();
+    large.retain(|(size, _)| pace.takes_any_value && capacity.carries(keys * mean(*size), None));
+    if let Some(large) = rng.weighted(&large).filter(|_| rng.often(SIZES)) {
+        let size = format!("{}KiB", large >> 10);
+        let sizes = Vec::from_iter(SMALL_SIZES.into_iter().chain([&*size]));
         settings.set(&["workload", "other_values"], Some(sizes.into()));
-    } else if is_free(["network", "window"])
-        && !setup.contract.hosts_programs
-        && is_free(["workload", "other_values"])
-        && carries(
-            Some(SMALL_WINDOW_BYTES),
-            RECORD_BYTES + u64::from(workload.value_bytes),
-        )
+        plan.mean_value_bytes += mean(large);
+        return;
+    }
+    let bytes = u64::from(KEYS[2]) * (RECORD_BYTES + plan.mean_value_bytes);
+    if !setup.contract.hosts_programs
+        && settings.at(&["network", "window"]).is_none()
+        && capacity.carries(bytes, Some(SMALL_WINDOW_BYTES))
         && rng.often(SMALL_WINDOW)
     {
         let window = text(format!("{}KiB", SMALL_WINDOW_BYTES >> 10));

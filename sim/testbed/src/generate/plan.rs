@@ -23,6 +23,8 @@ pub(super) struct Plan {
     pub(super) pace: Option<String>,
     /// The shape of the load, if a sweep counts it.
     pub(super) shape: Option<LoadShape>,
+    /// The mean size of a value in its episodes.
+    pub(super) mean_value_bytes: u64,
     pub(super) motifs: Vec<&'static str>,
     /// The cluster, network, disks and options of a mode. A mode declares them as lines of TOML, and errors point at these lines.
     pub(super) declared: String,

@@ -81,8 +81,9 @@ const LEADERLESS: &[Motif] = &[
 /// Percentage of the episodes that have a coupled motif instead, in a system without a chief and in one with it.
 const COUPLED_EPISODES: [usize; 2] = [10, 40];
 
-/// The fewest and the most episodes of a scenario.
-const EPISODES: (u32, u32) = (3, 4);
+/// The fewest and the most episodes of a scenario, for code in this process and for programs. Tests are built without optimisation, and the
+/// start of a program is dear.
+const EPISODES: [(u32, u32); 2] = [(1, 2), (3, 4)];
 
 /// Then each of these joins, in this order, with its weight as a percentage. A weight may depend on what the plan has by then.
 const THROUGHOUT: &[Motif] = &[
@@ -152,7 +153,8 @@ impl Draft<'_> {
         let stage = &mut Stage::new(self, plan);
         stage.window = Span::ZERO..Span::ZERO;
         stage.rest(self.shape.coupled_from.unwrap_or_default());
-        let count = choices.between(EPISODES.0, EPISODES.1);
+        let (least, most) = EPISODES[usize::from(self.mode.runs_programs)];
+        let count = choices.between(least, most);
         for episode in 1.. {
             let share = COUPLED_EPISODES[usize::from(stage.chief().is_some())];
             let coupled = choices
@@ -168,7 +170,8 @@ impl Draft<'_> {
             }
             stage.rest_until_calm();
             // The steps of a file must fall into the fault phase.
-            if episode >= count && stage.now() >= self.setup.length {
+            let has_steps = stage.plan.settings.at(&["step"]).is_some();
+            if episode >= count && (!has_steps || stage.now() >= self.setup.length) {
                 break;
             }
             stage.compare();
