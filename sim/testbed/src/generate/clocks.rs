@@ -3,6 +3,8 @@
 //! Offsets, drift and faults all move wall clocks apart. If the mode has a limit for that, offsets take at most two thirds of it,
 //! drift takes at most a sixth, and the faults share the rest.
 
+use std::ops::Range;
+
 use netsplit::Span;
 use netsplit_format::document::Document;
 
@@ -68,12 +70,29 @@ pub(super) fn margin(setup: &Setup) -> Option<Span> {
 
 /// A step of a server's clock, forward or back, that no other step overlaps.
 pub(super) fn step(stage: &mut Stage, server: &Target) -> FaultEffect {
-    let most = margin(stage.setup).unwrap_or(Span::secs(60));
-    let by = stage.rng.span(Span::millis(200), most);
+    let by = size_of_step(stage);
     let by = format!("{}{by}", stage.rng.one(&["", "-"]));
     FaultEffect::of("step_clock")
         .with("on", server)
         .with("by", by)
+}
+
+/// Lets the clock of a server go back at an instant within a time: it is ahead before that instant, or behind after it.
+pub(super) fn step_back_at(stage: &mut Stage, server: &Target, within: Range<Span>, at: Span) {
+    let by = size_of_step(stage).max(size_of_step(stage));
+    let (time, by) = match stage.rng.often(50) {
+        true => (within.start..at, by.to_string()),
+        false => (at..within.end, format!("-{by}")),
+    };
+    let step = FaultEffect::of("step_clock")
+        .with("on", server)
+        .with("by", by);
+    stage.plan.add(time.start, time.end - time.start, step);
+}
+
+fn size_of_step(stage: &mut Stage) -> Span {
+    let most = margin(stage.setup).unwrap_or(Span::secs(60));
+    stage.rng.span(Span::millis(300), most)
 }
 
 /// Sets the table `[clock]`.

@@ -8,8 +8,8 @@ use netsplit::kv::Key;
 
 use crate::random::Draw;
 
-/// Of a hundred writes, so many try a new key, and so many the one that was written last. The rest try an old one.
-const PUTS: [u64; 2] = [50, 25];
+/// Of a hundred writes, so many try a new key, and so many the one that was written last, by any client or by their own. The rest try an old one.
+const PUTS: [u64; 2] = [40, 30];
 const DELETES: [u64; 2] = [10, 30];
 
 /// Of a hundred writes to a key that is in use, so many follow a read of it.
@@ -73,7 +73,9 @@ impl KeyUse {
         };
         let used = match draw.below(100) {
             share if share < new => None,
-            share if share < new + newest => Some(self.newest),
+            share if share < new + newest => {
+                Some([self.newest, self.newest, *own][share as usize % 3])
+            }
             _ => Some(old),
         };
         let has_room = |key: &Key| {

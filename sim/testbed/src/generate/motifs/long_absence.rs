@@ -22,12 +22,16 @@ const AWAY: &[&str; 6] = &[
     "pause",
 ];
 
+/// Most time by which an absence outlasts the timer. Even an idle server costs something.
+const MOST_BEYOND: Span = Span::secs(45);
+
 fn play(stage: &mut Stage) {
     let before = stage.millis(200, 600);
     stage.work(before, BUSY);
     let (servers, timer) = (stage.three(), stage.longest_timer());
     // A time to live is often a few periods of the timer that enforces it.
-    let (at, lasts) = (stage.now(), stage.part_of(timer, 110, 400) + Span::secs(2));
+    let beyond = stage.part_of(timer, 10, 300).min(MOST_BEYOND);
+    let (at, lasts) = (stage.now(), timer + beyond + Span::secs(2));
     let kind = stage.kind(AWAY);
     stage.hit(kind, &servers[0], at, lasts);
     stage.work_during(lasts);
