@@ -11,12 +11,15 @@ use crate::generate::episodes::BUSY;
 
 pub(super) const MOTIF: Motif = Motif {
     name: "restart while cut off",
-    weight: |stage| 7 * usize::from(stage.has_any(Harm::Restarts)),
+    weight: |stage| 10 * usize::from(stage.has_any(Harm::Restarts)),
     play,
 };
 
 /// The partition outlasts the writes by this time, in which the last restart ends.
 const AFTERMATH: Span = Span::millis(300);
+
+/// A disk stalls for so long before some power losses, so that there are writes to tear.
+const STALL: Span = Span::millis(100);
 
 fn play(stage: &mut Stage) {
     let before = stage.millis(0, 400);
@@ -29,41 +32,47 @@ fn play(stage: &mut Stage) {
     }
     let (from, start) = (stage.now(), stage.pace.start.unwrap_or_default());
     let lasts = stage.millis(800, 2000) + start * 2;
-    let is_slow = stage.has("slow_disk") && stage.rng.often(15);
-    let has_wrong_clock = stage.has("step_clock") && stage.rng.often(35);
+    // Many writes in one life make a server compact its log. Otherwise an early restart leaves what the later writes meet.
+    let is_flooded = stage.rng.often(35);
+    let has_wrong_clock = !is_flooded && stage.has("step_clock") && stage.rng.often(50);
     for server in &servers {
         if stage.has("partition") {
             stage.hit("partition", server, from, lasts + AFTERMATH);
         }
-        if is_slow {
-            stage.hit("slow_disk", server, from, lasts);
-        }
-        // The first restart leaves what the writes after it meet, and the last one shows what the disk has of all.
-        let first = stage.part_of(lasts, 25, 70);
-        for (at, share) in [(first, 70), (lasts, 80)] {
-            if stage.rng.often(share) || has_wrong_clock {
-                let (kind, down) = (restart(stage), stage.millis(1, 40));
-                stage.hit(kind, server, from + at, down);
-            }
+        let early = from + stage.part_of(lasts, 25, 70);
+        if !is_flooded {
+            restart_at(stage, server, early);
         }
         if has_wrong_clock {
-            clocks::step_back_at(stage, server, from..from + lasts, from + first);
+            clocks::step_back_at(stage, server, from..from + lasts, early);
         }
+        // It shows what the disk has of all writes.
+        restart_at(stage, server, from + lasts);
     }
     // An event names its server, which must be one of those that are alone.
     if servers.len() == stage.setup.servers.len() && !is_limited {
-        for _ in 0..stage.rng.between(1, 5) {
-            strike_behind_event(stage, from, lasts);
+        let most = if is_flooded { 2 } else { 4 };
+        for _ in 0..stage.rng.between(0, most) {
+            strike_behind_event(stage, from + lasts / 2 * u64::from(is_flooded), lasts / 2);
         }
     }
-    // Many writes make a server compact its log.
-    let rate = stage.rng.one(&[BUSY * 2, BUSY * 2, BUSY * 7]);
-    stage.work(lasts, rate);
+    match is_flooded {
+        true => stage.write(lasts, BUSY * 8),
+        false => stage.work(lasts, BUSY * 2),
+    }
     stage.rest(AFTERMATH);
 }
 
+fn restart_at(stage: &mut Stage, server: &Target, at: Span) {
+    let (kind, down) = (restart(stage), stage.millis(1, 40));
+    if kind == "power_loss" && stage.has("stall_disk") && stage.rng.often(60) {
+        stage.hit("stall_disk", server, at - STALL, STALL + down / 2);
+    }
+    stage.hit(kind, server, at, down);
+}
+
 fn restart(stage: &mut Stage) -> &'static str {
-    match stage.has("power_loss") && stage.rng.often(60) {
+    match stage.has("power_loss") && stage.rng.often(70) {
         true => "power_loss",
         false => stage.kind(Harm::Restarts),
     }
@@ -80,7 +89,7 @@ fn strike_behind_event(stage: &mut Stage, from: Span, lasts: Span) {
         (WorldEvent::RareSync, 2 * has_files),
     ];
     let event = stage.rng.weighted(&events).map(WorldEvent::name);
-    let (kind, at) = (restart(stage), from + stage.part_of(lasts, 0, 60));
+    let (kind, at) = (restart(stage), from + stage.part_of(lasts, 0, 90));
     let (down, flush) = (stage.millis(1, 40), stage.setup.disk.flush.max);
     let delay = stage.rng.one(&[Span::ZERO, Span::ZERO, flush * 3]);
     let fault = stage.hit(kind, &Target::ThatNode, at, down);
