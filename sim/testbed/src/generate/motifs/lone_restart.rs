@@ -18,6 +18,8 @@ pub(super) const MOTIF: Motif = Motif {
 /// The partition outlasts the writes by this time, in which the last restart ends.
 const AFTERMATH: Span = Span::millis(300);
 
+const MOST_STRIKES: u32 = 18;
+
 /// A disk stalls for so long before some power losses, so that there are writes to tear.
 const STALL: Span = Span::millis(100);
 
@@ -51,9 +53,14 @@ fn play(stage: &mut Stage) {
     }
     // An event names its server, which must be one of those that are alone.
     if servers.len() == stage.setup.servers.len() && !is_limited {
-        let most = if is_flooded { 2 } else { 4 };
-        for _ in 0..stage.rng.between(0, most) {
-            strike_behind_event(stage, from + lasts / 2 * u64::from(is_flooded), lasts / 2);
+        // Few power losses tear a record, so servers that start quickly get many.
+        let room = (lasts.as_nanos() / (start * 2 + Span::millis(50)).as_nanos()) as u32;
+        let (begin, most) = match is_flooded {
+            true => (lasts / 2, 2),
+            false => (Span::ZERO, room.clamp(2, MOST_STRIKES)),
+        };
+        for _ in 0..stage.rng.between(most / 3, most) {
+            strike_behind_event(stage, from + begin, lasts - begin);
         }
     }
     match is_flooded {
@@ -84,12 +91,17 @@ fn strike_behind_event(stage: &mut Stage, from: Span, lasts: Span) {
     let has_files = has_disks * usize::from(stage.setup.contract.has_kernel);
     let events = [
         (WorldEvent::Response, 1),
-        (WorldEvent::Write, 5 * has_disks),
+        (WorldEvent::Write, 12 * has_disks),
         (WorldEvent::Rename, 2 * has_files),
         (WorldEvent::RareSync, 2 * has_files),
     ];
     let event = stage.rng.weighted(&events).map(WorldEvent::name);
-    let (kind, at) = (restart(stage), from + stage.part_of(lasts, 0, 90));
+    // A crash of the process leaves its files as they are.
+    let kind = match stage.has("power_loss") && event == Some(WorldEvent::Write.name()) {
+        true => "power_loss",
+        false => restart(stage),
+    };
+    let at = from + stage.part_of(lasts, 0, 80);
     let (down, flush) = (stage.millis(1, 40), stage.setup.disk.flush.max);
     let delay = stage.rng.one(&[Span::ZERO, Span::ZERO, flush * 3]);
     let fault = stage.hit(kind, &Target::ThatNode, at, down);
