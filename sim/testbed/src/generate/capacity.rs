@@ -14,7 +14,7 @@ const PART_FOR_WRITES: u64 = 2;
 /// All keys can be sent so many times within the bound.
 const COPIES: u64 = 12;
 /// Large values cost processor time. So all keys together, and the writes of one phase, have at most so many bytes.
-const MOST_STORED_BYTES: u64 = 1 << 20;
+const MOST_STORED_BYTES: u64 = 3 << 19;
 const MOST_WRITTEN_BYTES: u64 = 2 << 20;
 /// Any system is expected to take so many keys, and so many operations a second.
 const LEAST_KEYS: u64 = 16;

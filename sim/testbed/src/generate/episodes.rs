@@ -34,7 +34,7 @@ pub(super) const DELAYS: [[&str; 2]; SHARED_STARTS as usize] = [
     ["100us..1ms", "2ms..10ms"],
     ["100us..1ms", "200us..1ms"],
     ["100us..1ms", "1ms..3ms"],
-    ["1ms..5ms", "200us..1ms"],
+    ["500us..2ms", "200us..1ms"],
 ];
 
 /// Whether the scenario of a seed has episodes.

@@ -15,7 +15,7 @@ const CLIENTS_OF_A_SERVER: u32 = 3;
 const MOST_CLIENTS: u32 = 15;
 
 /// The keys of a workload that writes each only a few times. Each comparison reads all that were written.
-const KEYS: [u32; 3] = [48, 96, 256];
+const KEYS: [u32; 3] = [96, 160, 256];
 
 /// Percentage of the scenarios with values of very different sizes, and of the others with a small window for streams.
 const SIZES: usize = 45;
