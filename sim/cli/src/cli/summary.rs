@@ -323,7 +323,7 @@ impl SweepSummary {
         .join(", ");
         let convergence = match self.convergence.words() {
             none if none.is_empty() && !self.convergence.seeds.is_empty() => {
-                "they never differed at the first read".to_owned()
+                "0s in every scenario".to_owned()
             }
             words => words,
         };

@@ -2,7 +2,8 @@
 //! fault and the last write.
 //!
 //! A later write, a restart or a periodic repair hides that replicas have differed. So a run compares them whenever it can: in each
-//! silence of the clients that outlasts the bound, before the recovery writes, and after that.
+//! silence of the clients that outlasts the bound, before the recovery writes, and after that. To compare them in a fork of the run
+//! whenever a fault ends finds fewer bugs in the same time (`reports/convergence_yardstick.md`).
 //!
 //! The bound begins when every server has answered a read, since a server that still starts cannot catch up. The network then loses
 //! no packets, and TCP sends at once what it had to repeat. Until the bound has passed, some keys are watched, to measure how long
@@ -139,6 +140,14 @@ impl Environment<'_> {
         }
     }
 
+    /// Takes note of a fault of these groups that begins or ends.
+    pub(crate) fn note_fault(&mut self, nodes: &mut dyn Processes, groups: &[Vec<usize>]) {
+        match self.concerns_servers(groups) {
+            true => self.disturb_comparison(nodes),
+            false => self.resume_comparison(nodes),
+        }
+    }
+
     /// Lets the bound begin anew, since a fault of a server has begun or ended.
     ///
     /// A server that restarts by itself again and again would put a comparison off for ever. So the recovery allows that only for as
@@ -263,7 +272,7 @@ impl Environment<'_> {
     }
 
     /// Whether a fault of these groups can affect a server. One without targets affects all links.
-    pub(crate) fn concerns_servers(&self, groups: &[Vec<usize>]) -> bool {
+    fn concerns_servers(&self, groups: &[Vec<usize>]) -> bool {
         let mut slots = groups.iter().flatten().peekable();
         slots.peek().is_none() || slots.any(|slot| *slot < self.servers)
     }

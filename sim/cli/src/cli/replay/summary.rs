@@ -72,16 +72,7 @@ pub(super) fn summary(
             .map(|line| format!("  {line}")),
     );
     lines.extend(verdict::gauges(run));
-    if let Some(converged) = run.converged {
-        let converged = converged.as_millis_f64();
-        lines.push(format!(
-            "  recovered {converged:.1} ms after the fault phase"
-        ));
-    }
-    if let Some(took) = run.agreed_after {
-        let took = took.as_millis_f64();
-        lines.push(format!("  the replicas took at most {took:.1} ms to agree"));
-    }
+    lines.extend(times_to_recover(run));
     if is_verbose {
         lines.extend(tested::aligned(&tested::counts(&run.tested)));
     }
@@ -106,4 +97,13 @@ pub(super) fn summary(
         verdict::identity(scenario.source())
     ));
     lines.join("\n") + "\n"
+}
+
+/// Lines on how long the system took to recover, and its replicas to agree.
+fn times_to_recover(run: &Run) -> impl Iterator<Item = String> {
+    let [recovered, agreed] =
+        [run.converged, run.agreed_after].map(|time| time.map(|it| it.as_millis_f64()));
+    let recovered = recovered.map(|took| format!("  recovered {took:.1} ms after the fault phase"));
+    let agreed = agreed.map(|took| format!("  the replicas took at most {took:.1} ms to agree"));
+    recovered.into_iter().chain(agreed)
 }

@@ -177,9 +177,7 @@ impl Environment<'_> {
     ) {
         let action = self.schedule.faults[part.0].action.clone();
         self.log_action(&action, groups, begin);
-        if self.concerns_servers(groups) {
-            self.disturb_comparison(nodes);
-        }
+        self.note_fault(nodes, groups);
         self.log_progress_after(nodes, &action, groups, begin);
         let targets = groups.first().map_or(&[][..], |group| &group[..]);
         let each = targets.iter().copied();
