@@ -4,6 +4,7 @@
 //! It never repeats a request, since it cannot know whether that is safe. The first client also runs the commands of the setup.
 
 mod abandoning;
+mod choosing;
 mod commands;
 mod contents;
 mod observing;
@@ -36,13 +37,9 @@ use crate::output::trace_exchange;
 use crate::system::description::{Description, Nodes};
 use crate::system::mode::{System, Timer, VALID_RESPONSE};
 use crate::system::options::TimesFrom;
-use crate::system::shared::{Aim, Run, Shared};
+use crate::system::shared::{Run, Shared};
 
 const POLL_INTERVAL: Span = Span::millis(20);
-/// Time from an operation without success to the next request.
-const BACKOFF: Span = Span::millis(10);
-/// The same after a refused login. PostgreSQL forks for each, which would be most of the cost of a run with a long recovery.
-const LOGIN_BACKOFF: Span = Span::millis(250);
 /// A client goes back to its own server once in so many operations.
 const OPERATIONS_AWAY: u64 = 8;
 
@@ -86,7 +83,7 @@ pub(crate) struct Client {
     abandoning: Option<Abandoning>,
     /// Its open read, if it is an observer.
     look: Option<Look>,
-    /// Whether it waits for [`BACKOFF`].
+    /// Whether it waits after an operation without success.
     is_backing_off: bool,
     client: Box<dyn clients::Client>,
     /// The beginning of its last request.
@@ -179,23 +176,6 @@ impl Client {
         }
         self.call(run, now, None, out);
         self.run_program(run, now, out);
-    }
-
-    /// The server to which it goes back. A trial of the requests stays at one, since servers may differ.
-    fn next_own_server(&mut self, run: &Run) -> NodeId {
-        let (asked, clients) = (
-            &self.system.asked,
-            run.nodes.len() - self.system.servers.len(),
-        );
-        if clients < asked.len() && run.aim != Aim::Requests && !self.stays(run) {
-            self.turns += 1;
-        }
-        asked[(self.me.number() as usize - 1 + self.turns * clients) % asked.len()]
-    }
-
-    /// Whether it is one of the readers, and has been served. They ask another server only after a failure.
-    fn stays(&self, run: &Run) -> bool {
-        self.me.number() > run.last_writer && !run.complaints.contains_key(&self.me)
     }
 
     /// Hands its client an input, or else the open operation. Returns whether its program has got something to read.
@@ -339,30 +319,6 @@ impl Client {
         let only = receivers.first().filter(|_| receivers.len() == 1);
         self.receiver
             .or(only.copied().filter(|node| !node.is_client()))
-    }
-
-    /// Waits, and turns to another server.
-    fn back_off(
-        &mut self,
-        run: &mut Run,
-        asked: &str,
-        why: &str,
-        effects: &Effects,
-        out: &mut Outbox<System>,
-    ) {
-        trace_exchange(format_args!("{why}"));
-        let complaint = format!("{} had no success{asked}: {why}", self.me);
-        run.complaints.insert(self.me, complaint);
-        let others = Vec::from_iter(self.system.asked.iter().filter(|it| **it != self.server));
-        let other = others.get(self.draws.next_draw().below(others.len() as u64) as usize);
-        self.server = other.map_or(self.server, |it| **it);
-        self.is_backing_off = true;
-        let wait = if effects.is_turned_away {
-            LOGIN_BACKOFF
-        } else {
-            BACKOFF
-        };
-        out.arm(Timer::Poll, wait);
     }
 
     /// Wakes its client. A driver sleeps until all servers are ready, or have had the time of a recovery for it.

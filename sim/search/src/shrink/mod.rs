@@ -12,6 +12,7 @@
 //! Removing a part that has an effect changes what follows. So while the budget lasts, a step that does not fail under its seed is
 //! tried with a few others (`search.rs`).
 
+mod episodes;
 mod identities;
 mod nearest;
 mod portable;

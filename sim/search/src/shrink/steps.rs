@@ -10,7 +10,7 @@ use toml::{Table, Value};
 
 use super::renumber::without_nodes_above;
 use super::resolve::resolve;
-use super::{Failure, identities, strikes};
+use super::{Failure, episodes, identities, strikes};
 
 /// A part that can be removed or reduced.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -67,7 +67,10 @@ impl Step {
         let Failure { document, run, .. } = failure;
         let explicit = &identities::explicit(document);
         let candidates = match self {
-            Step::Needless => strikes::without_needless(explicit, run),
+            Step::Needless => {
+                let later = episodes::without_earlier(explicit, run);
+                [later, strikes::without_needless(explicit, run)].concat()
+            }
             Step::Faults => Vec::new(),
             Step::System => smaller_system(explicit, failure.first_server),
             Step::Keys => fewer_keys(explicit, failure.keeps_options),
@@ -220,7 +223,7 @@ fn with_number(document: &Document, path: &[&str], first: u32, number: i64) -> V
 }
 
 /// Tables of an array such as `[[step]]`.
-fn tables(document: &Document, key: &str) -> Vec<Table> {
+pub(super) fn tables(document: &Document, key: &str) -> Vec<Table> {
     let all = document.at(&[key]).and_then(Value::as_array);
     all.into_iter()
         .flatten()
@@ -305,7 +308,7 @@ pub(super) fn range(fault: &Table, key: &str) -> Option<SpanRange> {
 }
 
 /// The scenario in which faults, steps and phases of load come earlier. A phase loses its part before the new start.
-fn without_start(document: &Document, earlier: Span) -> Document {
+pub(super) fn without_start(document: &Document, earlier: Span) -> Document {
     let sooner = |span: Span| span - span.min(earlier);
     let mut moved = document.clone();
     for key in ["fault", "step", "load"] {

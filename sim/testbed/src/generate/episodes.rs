@@ -177,8 +177,10 @@ impl Stage<'_> {
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;
+    use std::ops::Range;
 
     use super::*;
+    use crate::faults::PACKET_FAULTS;
     use crate::generate::{Pace, ScenarioGenerator, survivable};
     use crate::kv_mode::KvMode;
     use crate::load::LoadInterval;
@@ -187,8 +189,16 @@ mod tests {
     const BOUND: Span = Span::secs(4);
     const TIMER: Span = Span::secs(10);
 
-    /// The scenarios with episodes among those of 150 seeds, each with its parts.
     fn scenarios(servers: u32, survives: &[&str]) -> Vec<(Setup, Vec<String>)> {
+        scenarios_of(0..150, servers, survives)
+    }
+
+    /// The scenarios with episodes among those of these seeds, each with its parts.
+    fn scenarios_of(
+        seeds: Range<u64>,
+        servers: u32,
+        survives: &[&str],
+    ) -> Vec<(Setup, Vec<String>)> {
         let mode = ModeInfo::of::<KvMode>();
         let text = format!(
             "mode = 'kv'\nnodes = {servers}\nseeds = '0..1'\nduration = '8s'\nexpect.beyond_fault_model = true\n\
@@ -197,6 +207,8 @@ mod tests {
         let read = |source: &Source| mode.read(source);
         let mut file = read(&Source::new("file.toml", text)).unwrap();
         file.contract.converges_within = Some(BOUND);
+        file.contract.fault_model.lost_servers = u32::MAX;
+        file.contract.fault_model.lying_flushes = true;
         let pace = Pace {
             start: Some(Span::millis(50)),
             takes_more_keys: true,
@@ -208,11 +220,7 @@ mod tests {
             let generator = ScenarioGenerator::of_file(mode.clone(), &file, survives, seed);
             generator.unwrap().paced(&pace).read(&read).unwrap()
         };
-        Vec::from_iter(
-            (0..150)
-                .filter(|seed| is_chosen(&file, *seed))
-                .map(scenario),
-        )
+        Vec::from_iter(seeds.filter(|seed| is_chosen(&file, *seed)).map(scenario))
     }
 
     fn under_all_faults(servers: u32) -> Vec<(Setup, Vec<String>)> {
@@ -236,11 +244,26 @@ mod tests {
         assert!(sized.count() > 30);
         let parts = BTreeSet::from_iter(all.into_iter().flat_map(|(_, parts)| parts));
         let motifs = "long absence, restart while cut off, stalled reader, writes on both sides, clock jumps, last write, \
-            last power loss, handover";
+            last power loss, restarts under load, assorted faults, handover";
         let shapes = ["keys written once", "keys written a few times", "usual"];
         let motifs = motifs.split(", ").map(|it| format!("motif {it}"));
         for part in motifs.chain(shapes.map(|it| format!("shape {it}"))) {
             assert!(parts.contains(&part), "{part}");
+        }
+    }
+
+    #[test]
+    fn every_kind_of_fault_reaches_the_episodes() {
+        for key in survivable(&ModeInfo::of::<KvMode>()) {
+            let key_in_file = if PACKET_FAULTS.contains(&key) {
+                "flaky_link"
+            } else {
+                key
+            };
+            let all = scenarios_of(0..30, 3, &["partition", key]);
+            let has_it =
+                |(setup, _): &(Setup, _)| setup.fault_keys.iter().any(|it| it == key_in_file);
+            assert!(all.iter().any(has_it), "{key}");
         }
     }
 

@@ -193,6 +193,9 @@ impl Outline {
             let (themed, limited) = (themed.as_ref(), limited.as_ref());
             let keys = edges.as_ref().and_then(|edges| edges.keys);
             plan.settings = workload(mode, &mut rng, themed, limited, (shape, keys));
+            if generator.nodes.is_some() {
+                require_puts(mode, &mut plan.settings);
+            }
             if let Some(edges) = edges {
                 edges.set(&mut plan.settings);
             }
@@ -203,6 +206,14 @@ impl Outline {
             theme: themed.map(|themed| themed.theme),
             narrowed,
         }
+    }
+}
+
+/// Adds `put` to the mix of a user's store. One that only gets deletes shows nothing.
+fn require_puts(mode: &ModeInfo, settings: &mut Document) {
+    let put = ["workload", "mix", "put"];
+    if mode.operations.iter().any(|it| it.name == "put") && settings.at(&put).is_none() {
+        settings.set(&put, Some(20.into()));
     }
 }
 

@@ -58,6 +58,8 @@ pub(super) struct Stage<'a> {
     pub(super) events: Vec<&'a str>,
     /// The time of the present motif.
     pub(super) window: Range<Span>,
+    /// Whether no episode follows the present one.
+    pub(super) is_last_episode: bool,
     /// Kinds of faults that the system survives, and that can affect it.
     pub(super) possible: Vec<&'static FaultKind>,
 }
@@ -79,6 +81,7 @@ impl<'a> Stage<'a> {
                 events => events.to_vec(),
             },
             window: Span::ZERO..setup.length,
+            is_last_episode: true,
             possible: fault_kinds::possible(mode, setup),
         }
     }

@@ -70,7 +70,17 @@ pub struct Invocation<'a> {
     /// Whether it is one of the reads of every key.
     pub is_final_read: bool,
     /// How its client gives it up, if a fault wants that.
-    pub abandonment: Option<crate::world::Abandonment>,
+    pub abandonment: Option<Abandonment>,
+}
+
+/// How a client gives up an operation, unless the response comes first.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Abandonment {
+    /// The time from the request to the close of its connection.
+    pub after: Span,
+    /// The source of the client's own choices, such as whether it resets the connection.
+    pub draw: crate::random::Draw,
 }
 
 /// A scenario without the types of its mode.

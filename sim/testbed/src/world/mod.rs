@@ -57,7 +57,6 @@ pub use self::guarantees::{
 };
 pub use self::host::lifecycle::{GracefulStops, StoppedProcess};
 pub use self::host::{clock, cpu, disk};
-pub use self::nemesis::abandonment::Abandonment;
 pub use self::nemesis::{FaultCount, FaultPart, FaultRecord, StruckRepetition, director, recovery};
 pub use self::net::{dns, network, streams};
 pub use self::nodes::Inspector;
@@ -72,6 +71,7 @@ pub use self::result::{RunFacts, RunResult};
 use self::runtime::Runtime;
 use self::scheduler::{Event, Scheduler};
 use crate::journal::{self, Detail};
+pub use crate::setup::Abandonment;
 use crate::setup::Scenario;
 pub use crate::{faults as fault, faults::target, panics, random, setup::latency};
 

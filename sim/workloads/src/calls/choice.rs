@@ -259,29 +259,24 @@ fn replicas_agree<P: Calling>(history: &ClientHistory<'_, P>) -> Judgement {
     let mut first = BTreeMap::new();
     let mut judged = 0;
     for read in &history.operations {
-        let (Some(comparison), Request::Call(_, Some(server)), Some(response)) =
-            (read.comparison, read.request, read.response())
+        let (
+            Some(comparison),
+            Request::Call(call, Some(server)),
+            Some(Response::Found { value, .. }),
+        ) = (read.comparison, read.request, read.response())
         else {
             continue;
         };
-        let Some((key, value)) = read.request.observed_value(response) else {
-            continue;
-        };
+        let key = kv::Key(call.op.key.unwrap_or_default() as u32);
         let (id, other, held) = *first
             .entry((comparison, key))
             .or_insert((read.id, server, value));
         // Servers that were never connected agree that a key is absent.
-        judged += u64::from(id != read.id && value.or(held).is_some());
+        judged += u64::from(id != read.id && !(value.is_nil() && held.is_nil()));
         if value != held {
-            let [held, value] = [held, value].map(|shown| match shown {
-                None => "no value".to_owned(),
-                Some(shown) if value.map(|it| it.name) == held.map(|it| it.name) => {
-                    format!("{shown} with {} bytes", shown.bytes)
-                }
-                Some(shown) => shown.to_string(),
-            });
+            let [held, value] = [held, value].map(|shown| Response::found(shown.clone(), 0));
             let evidence = format!(
-                "the replicas differ, though they have had the time to converge: for {key}, {other} has {held} and {server} has {value}"
+                "the replicas differ after the time to converge: for {key}, a read at {other} {held}, and one at {server} {value}"
             );
             let mut judgement = Judgement::violated(judged, evidence, [id, read.id]);
             (judgement.kind, judgement.key) =

@@ -49,12 +49,19 @@ pub(super) fn of_cycle(rule: Rule<'_>, calls: &[&Call], cycle: Vec<Fact<'_>>) ->
     let text = format!("{}, although {reasons}", closing.as_event());
     let cited = cycle.iter().flat_map(|fact| [fact.earlier, fact.later]);
     let evidence = counterexample(name, &text, closing.later, cited.collect());
-    let mut findings = with_loss(rule, evidence, closing);
+    let mut findings = with_loss(rule, calls, evidence, closing);
     let mut taken = others
         .iter()
         .filter(|fact| fact.later.op == closing.earlier.op);
-    let note = taken.find_map(|fact| clock_note(rule, calls, fact));
-    findings.notes.extend(note);
+    // A write that has lost by its timestamp is missing at its own server too.
+    if closing.earlier.server == closing.later.server {
+        findings
+            .notes
+            .extend(taken.find_map(|fact| clock_note(rule, calls, fact)));
+    }
+    findings
+        .notes
+        .extend(cycle.iter().find_map(|fact| forwarding_note(calls, fact)));
     findings
 }
 
@@ -89,10 +96,24 @@ pub(super) fn of_reads(
     );
     let lower_bounds = conflict.lower_bounds.iter().map(fact);
     match lower_bounds.max_by_key(|fact| (fact.later.invoked, fact.earlier.returned)) {
+        // Whether the write or a delete is the newer one, some server lacks it.
+        Some(closing)
+            if let Some(keeper) = keeper(rule, &constraints.calls, closing)
+                && !constraints.candidates(read).is_empty() =>
+        {
+            let (keeper_name, kept) = (server(keeper), shown(keeper));
+            let text = format!(
+                "{}, while {keeper_name} returned {kept}: one of them has missed a write or a delete",
+                closing.as_event()
+            );
+            let cited = [cited, vec![keeper]].concat();
+            let name = ("replicas differ", ViolationKind::ReplicasDiffer);
+            Findings::violated(counterexample(name, &text, closing.later, cited))
+        }
         Some(closing) => {
             let text = format!("{}, although {reason}", closing.as_event());
             let evidence = counterexample(closing.name(), &text, closing.later, cited);
-            with_loss(rule, evidence, closing)
+            with_loss(rule, &constraints.calls, evidence, closing)
         }
         None => {
             let text = format!(
@@ -221,14 +242,55 @@ fn counterexample<'a>(
     evidence
 }
 
+/// A read of a comparison at another server that has shown the write which a read of `closing` lacks, with no write between the two.
+fn keeper<'a>(rule: Rule<'_>, calls: &[&'a Call], closing: Fact<'_>) -> Option<&'a Call> {
+    let (write, read) = (closing.earlier, closing.later);
+    let place = calls.iter().position(|call| call.op == read.op)?;
+    let is_compared = |call: &&&Call| rule.compares(call);
+    let before = calls[..place].iter().rev().take_while(is_compared);
+    let after = calls[place..].iter().take_while(is_compared);
+    let keeps = |call: &&Call| call.server != read.server && call.shown() == Some(left(write));
+    before
+        .chain(after)
+        .copied()
+        .find(keeps)
+        .filter(|_| closing.is_comparison)
+}
+
+/// A note for a server that has not shown its own write at first, and has later.
+fn forwarding_note(calls: &[&Call], fact: &Fact<'_>) -> Option<String> {
+    let (write, read) = (fact.earlier, fact.later);
+    let is_late = |call: &&Call| {
+        call.invoked > read.invoked
+            && call.server == write.server
+            && call.read_value().is_some()
+            && call.read_value() == write.value_to_write()
+    };
+    let is_own = !fact.is_comparison && write.has_written() && !read.has_written();
+    (is_own && calls.iter().any(is_late)).then(|| {
+        format!(
+            "{} has shown its own write only later. If it forwards writes and answers before it has them, check `replicas_agree` and `durable` instead",
+            server(write)
+        )
+    })
+}
+
 /// The findings of this evidence. If it is about a lost write, that is the earlier operation of `closing`.
-fn with_loss(rule: Rule<'_>, evidence: Counterexample, closing: Fact<'_>) -> Findings {
+fn with_loss(
+    rule: Rule<'_>,
+    calls: &[&Call],
+    evidence: Counterexample,
+    closing: Fact<'_>,
+) -> Findings {
     let is_loss = evidence.kind == ViolationKind::LostWrite;
     let (mut findings, write) = (Findings::violated(evidence), closing.earlier);
     if is_loss {
         findings.anomalies[0].lost = vec![write.op.0 as usize];
         let (from, until) = (write.invoked_at, closing.later.invoked_at);
-        let crash = rule.writers(write).iter().find_map(|&server| {
+        // No crash has taken a write that a server still has.
+        let writers = rule.writers(write).iter();
+        let mut writers = writers.filter(|_| keeper(rule, calls, closing).is_none());
+        let crash = writers.find_map(|&server| {
             Some((
                 server,
                 *rule.faults.crashes_in(server, from, until).first()?,

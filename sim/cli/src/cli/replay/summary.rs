@@ -104,6 +104,7 @@ fn times_to_recover(run: &Run) -> impl Iterator<Item = String> {
     let [recovered, agreed] =
         [run.converged, run.agreed_after].map(|time| time.map(|it| it.as_millis_f64()));
     let recovered = recovered.map(|took| format!("  recovered {took:.1} ms after the fault phase"));
+    let agreed = agreed.filter(|_| run.violations.is_empty());
     let agreed = agreed.map(|took| format!("  the replicas took at most {took:.1} ms to agree"));
     recovered.into_iter().chain(agreed)
 }

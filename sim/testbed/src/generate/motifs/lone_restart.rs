@@ -1,4 +1,6 @@
 //! A server is cut off, takes writes, and restarts before the partition heals. So no peer can make up for what its disk has lost.
+//!
+//! Without the partition, a restart shows what a server has told its peers before its disk had it.
 
 use netsplit::Span;
 
@@ -12,7 +14,13 @@ use crate::generate::episodes::BUSY;
 pub(super) const MOTIF: Motif = Motif {
     name: "restart while cut off",
     weight: |stage| 10 * usize::from(stage.has_any(Harm::Restarts)),
-    play,
+    play: |stage| play(stage, true),
+};
+
+pub(super) const CONNECTED: Motif = Motif {
+    name: "restarts under load",
+    weight: |stage| 5 * usize::from(stage.has_any(Harm::Restarts)),
+    play: |stage| play(stage, false),
 };
 
 /// The partition outlasts the writes by this time, in which the last restart ends.
@@ -23,7 +31,7 @@ const MOST_STRIKES: u32 = 18;
 /// A disk stalls for so long before some power losses, so that there are writes to tear.
 const STALL: Span = Span::millis(100);
 
-fn play(stage: &mut Stage) {
+fn play(stage: &mut Stage, is_cut_off: bool) {
     let before = stage.millis(0, 400);
     stage.work(before, BUSY);
     // Each server that is alone is a trial of its own.
@@ -35,10 +43,10 @@ fn play(stage: &mut Stage) {
     let (from, start) = (stage.now(), stage.pace.start.unwrap_or_default());
     let lasts = stage.millis(800, 2000) + start * 2;
     // Many writes in one life make a server compact its log. Otherwise an early restart leaves what the later writes meet.
-    let is_flooded = stage.rng.often(35);
+    let is_flooded = is_cut_off && stage.rng.often(35);
     let has_wrong_clock = !is_flooded && stage.has("step_clock") && stage.rng.often(50);
     for server in &servers {
-        if stage.has("partition") {
+        if is_cut_off && stage.has("partition") {
             stage.hit("partition", server, from, lasts + AFTERMATH);
         }
         let early = from + stage.part_of(lasts, 25, 70);
@@ -49,7 +57,9 @@ fn play(stage: &mut Stage) {
             clocks::step_back_at(stage, server, from..from + lasts, early);
         }
         // It shows what the disk has of all writes.
-        restart_at(stage, server, from + lasts);
+        if is_cut_off {
+            restart_at(stage, server, from + lasts);
+        }
     }
     // An event names its server, which must be one of those that are alone.
     if servers.len() == stage.setup.servers.len() && !is_limited {
@@ -57,7 +67,10 @@ fn play(stage: &mut Stage) {
         let room = (lasts.as_nanos() / (start * 2 + Span::millis(50)).as_nanos()) as u32;
         let (begin, most) = match is_flooded {
             true => (lasts / 2, 2),
-            false => (Span::ZERO, room.clamp(2, MOST_STRIKES)),
+            false => (
+                Span::ZERO,
+                room.clamp(2, if is_cut_off { MOST_STRIKES } else { 4 }),
+            ),
         };
         for _ in 0..stage.rng.between(most / 3, most) {
             strike_behind_event(stage, from + begin, lasts - begin);
@@ -88,12 +101,14 @@ fn restart(stage: &mut Stage) -> &'static str {
 /// Restarts a server that is between two steps of writing something down.
 fn strike_behind_event(stage: &mut Stage, from: Span, lasts: Span) {
     let has_disks = usize::from(stage.mode.has_disks);
-    let has_files = has_disks * usize::from(stage.setup.contract.has_kernel);
+    // A fault waits until its event comes, so one behind a rare event would strike in a later episode.
+    let has_files =
+        has_disks * usize::from(stage.setup.contract.has_kernel && stage.is_last_episode);
     let events = [
         (WorldEvent::Response, 1),
         (WorldEvent::Write, 12 * has_disks),
-        (WorldEvent::Rename, 2 * has_files),
-        (WorldEvent::RareSync, 2 * has_files),
+        (WorldEvent::Rename, 4 * has_files),
+        (WorldEvent::RareSync, 4 * has_files),
     ];
     let event = stage.rng.weighted(&events).map(WorldEvent::name);
     // A crash of the process leaves its files as they are.

@@ -9,6 +9,7 @@
 //! To add one, write a file with a `MOTIF` and list it in [`COUPLED`], [`LEADERLESS`] or [`THROUGHOUT`].
 
 mod aimed;
+mod assorted;
 mod blackout;
 mod clock_jumps;
 mod cut_connections;
@@ -71,11 +72,13 @@ const COUPLED: &[Motif] = &[
 const LEADERLESS: &[Motif] = &[
     long_absence::MOTIF,
     lone_restart::MOTIF,
+    lone_restart::CONNECTED,
     stalled_reader::MOTIF,
     cut_connections::MOTIF,
     split_writes::MOTIF,
     clock_jumps::MOTIF,
     last_write::MOTIF,
+    assorted::MOTIF,
 ];
 
 /// Percentage of the episodes that have a coupled motif instead, in a system without a chief and in one with it.
@@ -161,7 +164,7 @@ impl Draft<'_> {
                 .often(share)
                 .then(|| choose(COUPLED, stage, choices));
             let from = stage.now();
-            stage.window = from..from;
+            (stage.window, stage.is_last_episode) = (from..from, episode >= count);
             if let Some(motif) = coupled.flatten() {
                 stage.window.end = from + stage.beat * LEAST_BEATS;
                 self.play(motif, stage);

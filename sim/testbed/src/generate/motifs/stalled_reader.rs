@@ -4,14 +4,14 @@
 use netsplit::Span;
 
 use super::{Motif, Stage};
-use crate::faults::target::Target::Others;
+use crate::faults::target::Target::{self, Others};
 use crate::generate::episodes::BURST;
 use crate::generate::plan::FaultEffect;
 
 pub(super) const MOTIF: Motif = Motif {
     name: "stalled reader",
     weight: |stage| {
-        stage.if_streams_fill(3)
+        stage.if_streams_fill(4)
             * usize::from(stage.setup.servers.len() > 1 && stage.has_any(STALLS))
     },
     play,
@@ -46,6 +46,16 @@ fn play(stage: &mut Stage) {
         _ => stage.hit(kind, &reader, at, lasts),
     };
     stage.write(burst, BURST);
+    if stage.has("drop_queue") && stage.rng.often(50) {
+        let queue = stage.rng.one(&stage.mode.queues);
+        let loss = FaultEffect::of("drop_queue").with("on", Target::All);
+        stage
+            .plan
+            .add_instant(at + burst - Span::millis(1), loss.with("queue", queue));
+    }
     stage.rest(lasts - burst);
-    stage.work_on();
+    // A later write may show the reader that it has missed some.
+    if stage.rng.often(50) {
+        stage.work_on();
+    }
 }

@@ -9,23 +9,13 @@ use netsplit_checkers::history::AnyHistory;
 
 use crate::faults::FaultAction;
 use crate::load::GeneratedOp;
-use crate::random::Draw;
+use crate::setup::Abandonment;
 use crate::world::environment::{Environment, Processes};
 
 /// The usual latency of an operation is the median of so many recent successes.
 const SUCCESSES: usize = 5;
 /// They are looked for among so many operations.
 const RECENT: usize = 200;
-
-/// How a client gives up an operation, unless the response comes first.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
-pub struct Abandonment {
-    /// The time from the request to the close of its connection.
-    pub after: Span,
-    /// The source of the client's own choices, such as whether it resets the connection.
-    pub draw: Draw,
-}
 
 /// The state of the faults that make clients give up.
 #[derive(Clone, Default)]
