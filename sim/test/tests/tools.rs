@@ -30,7 +30,7 @@ fn expect(folder: &TempDir, (command, is_fixed): (&str, bool), passes: bool, tex
 fn saved_failure_is_explained() {
     let folder = TempDir::new().unwrap();
     expect(&folder, ("", false), false, &["saved:"]);
-    let texts = ["queue `outbox`", "n2 at ", "values: {", "exit status: 1"];
+    let texts = ["of queue `outbox`", "n2 at ", "values: {", "exit status: 1"];
     expect(&folder, ("replay --why --state n2", false), false, &texts);
     expect(
         &folder,

@@ -91,7 +91,6 @@ impl Observer for Recorder {
             Role { former, role } if former.and(role).is_none() => return,
             Status { .. } | FaultPart { .. } | Violation | Tracing | Timeout(_) => return,
             Start | Crash | Role { .. } | Fault | Recovery => LineKind::Upheaval,
-            Other(_) if node.is_none() => LineKind::Upheaval,
             Other(_) | Completion(..) => LineKind::Other,
             Arrival { .. } | Timer | FlushEnd { .. } | Invocation(..) => LineKind::Input,
             Write | FileChange { .. } | Rename { .. } | Flush | Disk(_) => LineKind::Disk,
