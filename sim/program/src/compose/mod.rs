@@ -4,6 +4,8 @@
 mod budget;
 mod file;
 pub(crate) mod inputs;
+mod mounts;
+mod networks;
 mod secrets;
 mod service;
 mod variables;
@@ -11,14 +13,14 @@ mod variables;
 use std::path::Path;
 use std::sync::Arc;
 
-use netsplit::{SortedMap, SortedSet};
+use netsplit::SortedSet;
 use netsplit_testbed::run::Run;
 use netsplit_testbed::scenario::ScenarioError;
 use serde_norway::Value;
 
 use self::file::{File, read_text, text_of};
 use crate::container::image::Image;
-use crate::container::service::{Service, Shared};
+use crate::container::service::Service;
 
 /// The most containers of a project, with all replicas.
 const MOST_CONTAINERS: usize = 500;
@@ -149,96 +151,6 @@ impl Project {
         } else {
             concealed.into_bytes()
         }
-    }
-
-    /// Tells each service which parts of its writable bind mounts another node has too.
-    fn find_shared_mounts(&mut self) {
-        let mut binds = Vec::new();
-        for (index, service) in self.services.iter().enumerate() {
-            for (mount, source) in service
-                .mounts
-                .iter()
-                .filter_map(|mount| Some((mount, mount.source.as_ref()?)))
-            {
-                let real = source
-                    .canonicalize()
-                    .unwrap_or_else(|_| source.components().collect());
-                let name = inputs::relative(source, &self.file.folder)
-                    .unwrap_or_else(|| source.display().to_string());
-                binds.push((
-                    index,
-                    mount.target.clone(),
-                    real,
-                    self.file.conceal(&format!("`{name}`")),
-                ));
-            }
-        }
-        for (index, target, source, name) in &binds {
-            let (own, mut parts) = (&self.services[*index], SortedMap::new());
-            let others = binds
-                .iter()
-                .filter(|other| other.0 != *index || own.replicas > 1);
-            for (other, _, other_source, _) in others.filter(|_| !own.read_only.contains(target)) {
-                let whole = source.starts_with(other_source).then_some(Path::new(""));
-                if let Some(part) = whole.or(other_source.strip_prefix(source).ok()) {
-                    parts.entry(part).or_insert(*other);
-                }
-            }
-            let shared = Vec::from_iter(parts.into_iter().map(|(part, other)| Shared {
-                target: target.clone(),
-                part: part.to_owned(),
-                name: match other == *index {
-                    true => format!("{name}, which all replicas of `{}` have", own.name),
-                    false => format!("{name}, which `{}` has too", self.services[other].name),
-                },
-            }));
-            self.services[*index].shared.extend(shared);
-        }
-    }
-
-    /// Makes the name of each link one of the linked service.
-    fn add_links(&mut self) -> Result<(), ScenarioError> {
-        for name in Vec::from_iter(self.services.iter().map(|service| service.name.clone())) {
-            let keys = self.file.service(&name)?;
-            let links = keys
-                .get("links")
-                .and_then(Value::as_sequence)
-                .into_iter()
-                .flatten();
-            for (linked, alias) in links.filter_map(|link| link.as_str()?.split_once(':')) {
-                let linked = self
-                    .services
-                    .iter_mut()
-                    .filter(|service| service.name == linked);
-                linked.for_each(|service| service.names.push(alias.to_owned()));
-            }
-        }
-        Ok(())
-    }
-
-    fn check_volumes(&self) -> Result<(), ScenarioError> {
-        let mut users = SortedMap::new();
-        for service in &self.services {
-            for volume in service
-                .mounts
-                .iter()
-                .filter_map(|mount| mount.volume.as_ref())
-            {
-                let other = users
-                    .insert(volume, &service.name)
-                    .filter(|other| **other != service.name);
-                if let Some(other) = other.or((service.replicas > 1).then_some(&service.name)) {
-                    let volume = self.file.conceal(&format!("`{volume}`"));
-                    let help = format!(
-                        "nodes share no disk, and `{other}` has the volume {volume} too: give each its own"
-                    );
-                    return Err(self
-                        .file
-                        .refuse(&["services", &service.name, "volumes"], help));
-                }
-            }
-        }
-        Ok(())
     }
 
     /// Drops the dependencies on services that do not run, and refuses those that would wait for ever.

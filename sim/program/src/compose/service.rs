@@ -1,6 +1,5 @@
 //! The keys of a service. Each is simulated, passed over, or refused.
 
-use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use netsplit::sorted::SharedSort;
@@ -13,7 +12,7 @@ use super::budget::size_of_value;
 use super::file::{File, as_mapping, read_variables, text_of};
 use super::inputs::InputKind;
 use crate::container::health::{HealthSettings, nanoseconds};
-use crate::container::service::{Condition, Mount, Restart, Service, signal_number};
+use crate::container::service::{Condition, Restart, Service, signal_number};
 
 /// The keys that have no meaning here: they are about the host, its resources or its protection.
 const PASSED_OVER: &str = "annotations attach blkio_config cap_add cap_drop cgroup cgroup_parent cpu_count cpu_percent cpu_period \
@@ -22,19 +21,7 @@ const PASSED_OVER: &str = "annotations attach blkio_config cap_add cap_drop cgro
     platform ports privileged pull_policy read_only runtime security_opt shm_size stdin_open stop_grace_period storage_opt sysctls \
     tty ulimits userns_mode";
 
-/// The keys of a volume in its long form.
-const VOLUME_KEYS: [&str; 7] = [
-    "type",
-    "source",
-    "target",
-    "read_only",
-    "bind",
-    "volume",
-    "tmpfs",
-];
-
 const MOST_REPLICAS: u32 = 250;
-const MOST_MOUNTS: usize = 256;
 
 /// Whether a key of a service has no effect on a run.
 pub(super) fn is_passed_over(key: &str) -> bool {
@@ -42,18 +29,18 @@ pub(super) fn is_passed_over(key: &str) -> bool {
 }
 
 /// The items of a list, or else the value by itself.
-fn listed(value: &Value) -> &[Value] {
+pub(super) fn listed(value: &Value) -> &[Value] {
     value
         .as_sequence()
         .map_or(std::slice::from_ref(value), Vec::as_slice)
 }
 
 /// Reads one key of a service.
-struct Reader<'a> {
-    file: &'a File,
-    project: &'a str,
-    path: [&'a str; 3],
-    value: &'a Value,
+pub(super) struct Reader<'a> {
+    pub(super) file: &'a File,
+    pub(super) project: &'a str,
+    pub(super) path: [&'a str; 3],
+    pub(super) value: &'a Value,
 }
 
 /// Reads a service of the project with this name.
@@ -96,15 +83,19 @@ pub(super) fn read(file: &File, project: &str, name: &str) -> Result<Service, Sc
 }
 
 impl Reader<'_> {
-    fn invalid(&self, help: impl Into<String>) -> ScenarioError {
+    pub(super) fn invalid(&self, help: impl Into<String>) -> ScenarioError {
         self.file.invalid(&self.path, help)
     }
 
-    fn typed<T: DeserializeOwned>(&self, value: &Value, help: &str) -> Result<T, ScenarioError> {
+    pub(super) fn typed<T: DeserializeOwned>(
+        &self,
+        value: &Value,
+        help: &str,
+    ) -> Result<T, ScenarioError> {
         T::deserialize(value.clone()).map_err(|_| self.invalid(help))
     }
 
-    fn text(&self, value: &Value) -> Result<String, ScenarioError> {
+    pub(super) fn text(&self, value: &Value) -> Result<String, ScenarioError> {
         text_of(value).ok_or_else(|| self.invalid("write a string"))
     }
 
@@ -245,158 +236,6 @@ impl Reader<'_> {
             service.environment.extend(value.map(|value| (name, value)));
         }
         Ok(())
-    }
-
-    /// All networks are one here.
-    fn read_networks(&self, service: &mut Service) -> Result<(), ScenarioError> {
-        for settings in self
-            .value
-            .as_mapping()
-            .into_iter()
-            .flat_map(|networks| networks.values())
-        {
-            service
-                .names
-                .extend(listed(&settings["aliases"]).iter().filter_map(text_of));
-            if let Some(address) = settings.get("ipv4_address") {
-                let address = self.typed(address, "write an address such as 172.20.0.2")?;
-                if service.address.replace(address).is_some() {
-                    return Err(self.file.refuse(
-                        &self.path,
-                        "a node has one address: keep one `ipv4_address`",
-                    ));
-                }
-            }
-        }
-        Ok(())
-    }
-
-    /// No node reaches the host, so its name stays unknown.
-    fn read_extra_hosts(&self, service: &mut Service) {
-        let lines = listed(self.value)
-            .iter()
-            .filter_map(|line| line.as_str()?.split_once([':', '=']));
-        let pairs = self
-            .value
-            .as_mapping()
-            .into_iter()
-            .flatten()
-            .filter_map(|(name, address)| name.as_str().zip(address.as_str()));
-        service.extra_hosts.extend(
-            lines
-                .chain(pairs)
-                .filter_map(|(name, address)| Some((name.to_owned(), address.parse().ok()?))),
-        );
-    }
-
-    /// Adds a mount in place of an earlier one at its target, as `extends` needs it.
-    fn add_mount(&self, item: &Value, service: &mut Service) -> Result<(), ScenarioError> {
-        let (key, mount) = (self.path[2], self.mount(item)?);
-        if service.mounts.len() >= MOST_MOUNTS {
-            return Err(self.invalid(format!("a service can have {MOST_MOUNTS} mounts")));
-        }
-        let options = item.as_str().and_then(|text| text.splitn(3, ':').nth(2));
-        let is_read_only = ["secrets", "configs"].contains(&key)
-            || item["read_only"] == true
-            || options.is_some_and(|options| options.split(',').any(|option| option == "ro"));
-        // The usual way to a volume in memory that has a name.
-        let volume = item.as_str().and_then(|text| text.split(':').next());
-        let volume =
-            &self.file.top["volumes"][volume.or(item["source"].as_str()).unwrap_or_default()];
-        let is_tmpfs = key == "tmpfs"
-            || item["type"] == "tmpfs"
-            || mount.volume.is_some() && volume["driver_opts"]["type"] == "tmpfs";
-        service.mounts.retain(|other| other.target != mount.target);
-        for (targets, is_one) in [
-            (&mut service.tmpfs, is_tmpfs),
-            (&mut service.read_only, is_read_only),
-        ] {
-            targets.retain(|target| *target != mount.target);
-            targets.extend(is_one.then(|| mount.target.clone()));
-        }
-        service.mounts.push(mount);
-        Ok(())
-    }
-
-    /// The source and the target of an item of `volumes`, and whether the source is a path.
-    fn volume(&self, item: &Value) -> Result<(Option<String>, PathBuf, bool), ScenarioError> {
-        if let Some(text) = item.as_str() {
-            return Ok(match Vec::from_iter(text.split(':'))[..] {
-                [source, target, ..] => (
-                    Some(source.to_owned()),
-                    target.into(),
-                    source.starts_with(['.', '/', '~']),
-                ),
-                _ => (None, text.into(), false),
-            });
-        }
-        let help = "write SOURCE:TARGET, or a mapping with `type` and `target`";
-        let keys: BTreeMap<String, Value> = self.typed(item, help)?;
-        if let Some(key) = keys.keys().find(|key| !VOLUME_KEYS.contains(&key.as_str())) {
-            let known = VOLUME_KEYS.join(", ");
-            return Err(self.invalid(format!("remove `{key}`: a volume has the keys {known}")));
-        }
-        self.typed::<Option<bool>>(&item["read_only"], "write true or false as `read_only`")?;
-        Ok((
-            self.typed(&item["source"], help)?,
-            self.typed(&item["target"], help)?,
-            self.typed::<String>(&item["type"], help)? == "bind",
-        ))
-    }
-
-    fn mount(&self, item: &Value) -> Result<Mount, ScenarioError> {
-        let (source, target, is_file) = match self.path[2] {
-            "tmpfs" => (
-                None,
-                self.text(item)?
-                    .split(':')
-                    .next()
-                    .unwrap_or_default()
-                    .into(),
-                false,
-            ),
-            "volumes" => self.volume(item)?,
-            kind => {
-                let name = self.text(item.get("source").unwrap_or(item))?;
-                let file = self.file.top[kind][&name]["file"].as_str();
-                let file = file.ok_or_else(|| {
-                    let name = self.file.conceal(&format!("`{name}`"));
-                    self.file
-                        .refuse(&self.path, format!("give {name} a `file` under `{kind}`"))
-                })?;
-                let folder = PathBuf::from(if kind == "secrets" {
-                    "/run/secrets"
-                } else {
-                    "/"
-                });
-                (
-                    Some(file.to_owned()),
-                    folder.join(item["target"].as_str().unwrap_or(&name)),
-                    true,
-                )
-            }
-        };
-        if is_file
-            && source
-                .as_ref()
-                .is_some_and(|source| source.ends_with(".sock"))
-        {
-            return Err(self.file.refuse(
-                &self.path,
-                "remove the socket: a node reaches nothing outside the simulation",
-            ));
-        }
-        let real = |source: &String| match source.strip_prefix("~/").zip(std::env::home_dir()) {
-            Some((rest, home)) => home.join(rest),
-            None => self.file.folder.join(source),
-        };
-        Ok(Mount {
-            target,
-            source: source.as_ref().filter(|_| is_file).map(real),
-            volume: source
-                .filter(|_| !is_file)
-                .map(|name| format!("{}_{name}", self.project)),
-        })
     }
 
     fn dependencies(&self) -> Result<Vec<(String, Condition)>, ScenarioError> {

@@ -1,7 +1,6 @@
 //! A system whose options have been checked, with all that is the same in each of its runs.
 
 use std::collections::BTreeMap;
-use std::net::Ipv4Addr;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -23,9 +22,6 @@ use crate::harness::selection::Test;
 use crate::host::programs::{Command, DIRECTORY};
 use crate::templates::{self, Node, Variables, fixed};
 use crate::values::Words;
-
-/// The second byte of the addresses of clients. That of servers is the number of their class.
-const CLIENT_NETWORK: u8 = 100;
 
 pub(crate) struct Description {
     pub(crate) options: Options,
@@ -82,30 +78,6 @@ fn asked_servers(
     Ok(asked.map(|node| node.id).collect())
 }
 
-/// The first byte of all addresses. A guest reaches only those that have its own.
-fn first_byte(
-    composed: Option<&Composed>,
-    services: &BTreeMap<NodeId, Service>,
-) -> Result<u8, ScenarioError> {
-    let mut fixed = services
-        .values()
-        .filter_map(|service| Some((service, service.address?.octets()[0])));
-    let first = fixed.next().map_or(10, |(_, first)| first);
-    match composed.zip(fixed.find(|(_, own)| *own != first)) {
-        Some((composed, (service, _))) => {
-            let error = composed.project.error(
-                service,
-                "networks",
-                "this `ipv4_address` cannot be simulated",
-            );
-            Err(error.help(format!(
-                "all nodes are in one network: let it begin with {first}, as the others do"
-            )))
-        }
-        None => Ok(first),
-    }
-}
-
 impl Description {
     /// Lines of a log without the secrets of its compose file.
     pub(crate) fn conceal_in_log(&self, lines: Vec<u8>) -> Vec<u8> {
@@ -126,31 +98,7 @@ impl Description {
             .as_ref()
             .map(|composed| composed.services(&vocabulary))
             .unwrap_or_default();
-        let first = first_byte(composed.as_ref(), &services)?;
-        let node = |id: &NodeId| {
-            let mut classes = (1..).zip(&vocabulary.servers);
-            let class = classes.find(|it| it.1.letter == id.letter());
-            let (network, class) = class.map_or((CLIENT_NETWORK, "client".into()), |it| {
-                (it.0, it.1.name.clone())
-            });
-            let [_, more, high, low] = id.number().to_be_bytes();
-            let own = services.get(id).and_then(|service| service.address);
-            let address = own.unwrap_or(Ipv4Addr::new(
-                first,
-                network.saturating_add(more),
-                high,
-                low,
-            ));
-            (
-                *id,
-                Node {
-                    id: *id,
-                    address,
-                    class,
-                },
-            )
-        };
-        let nodes = BTreeMap::from_iter(setup.nodes().iter().map(node));
+        let nodes = super::network::nodes(setup, &vocabulary, composed.as_ref(), &services)?;
         let (asked, is_driven) = (asked_servers(source, &options, &nodes)?, drivers.is_some());
         let table = Table {
             source,

@@ -2,13 +2,12 @@
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::Ipv4Addr;
 use std::rc::Rc;
 use std::sync::Arc;
 
 use netsplit::{NegativeControl, NodeId, Span, StreamId, Time};
 use netsplit_checkers::statements::Statements;
-use netsplit_supervisor::Hosts;
 use netsplit_testbed::Source;
 use netsplit_testbed::generate::SHARED_STARTS;
 use netsplit_testbed::journal::{self, Detail};
@@ -23,6 +22,7 @@ use netsplit_workloads::calls::{Calls, Choice, Observers};
 use super::description::{Description, Nodes};
 use super::evidence::Evidence;
 use super::mode::COMMANDS_SUCCEED;
+pub(crate) use super::network::Dial;
 use super::options::TimesFrom;
 use super::{composing, workload};
 use crate::container::service::Condition;
@@ -37,14 +37,6 @@ pub(crate) type Shared = Rc<RefCell<Run>>;
 /// The time of the running step, without the errors of a node's clock.
 pub(crate) fn world_time() -> Time {
     current_step::get().map_or(Time::ZERO, |it| it.0)
-}
-
-/// The addresses of a stream, and whether nobody listened at the second.
-#[derive(Clone, Copy)]
-pub(crate) struct Dial {
-    pub(crate) from: SocketAddrV4,
-    pub(crate) to: SocketAddrV4,
-    pub(crate) is_refused: bool,
 }
 
 /// What a run is made for.
@@ -77,7 +69,7 @@ pub(crate) struct Run {
     /// They have their present addresses.
     pub(crate) nodes: Nodes,
     /// The servers that have got a new address, in order, each with the one before.
-    moves: Vec<(NodeId, Ipv4Addr)>,
+    pub(super) moves: Vec<(NodeId, Ipv4Addr)>,
     pub(crate) calls: (Calls, Stream),
     /// The number of the last client that is no reader.
     pub(crate) last_writer: u32,
@@ -328,63 +320,6 @@ impl Run {
         {
             self.release(&name, &[]);
         }
-    }
-
-    pub(crate) fn node_at(&self, address: Ipv4Addr) -> Option<NodeId> {
-        Some(self.nodes.values().find(|it| it.address == address)?.id)
-    }
-
-    /// Gives a server its next address, in which the third byte counts the moves.
-    pub(crate) fn move_server(&mut self, server: NodeId) {
-        if let Some(node) = self.nodes.get_mut(&server) {
-            let [network, class, moves, number] = node.address.octets();
-            self.moves.push((server, node.address));
-            node.address = Ipv4Addr::new(network, class, moves.wrapping_add(1), number);
-        }
-    }
-
-    /// The clients and these servers, as a name service knows them that has heard of so many moves. A class names all its nodes.
-    pub(crate) fn hosts(&self, servers: &[NodeId], known_moves: Option<usize>) -> Hosts {
-        let unknown = known_moves
-            .and_then(|it| self.moves.get(it..))
-            .unwrap_or_default();
-        // Only the first client has a part in a start, which so is the same for any number of them.
-        let is_known = |id: NodeId| match id.is_client() {
-            true => self.own_seed.is_none() || id.number() == 1,
-            false => servers.contains(&id),
-        };
-        let listed = self.nodes.values().filter(|it| is_known(it.id));
-        let extra = self
-            .system
-            .services
-            .values()
-            .flat_map(|service| &service.extra_hosts);
-        let extra =
-            BTreeSet::from_iter(extra.map(|(name, address)| (*address, vec![name.clone()])));
-        let own = listed.map(|node| {
-            let address = unknown
-                .iter()
-                .find(|it| it.0 == node.id)
-                .map_or(node.address, |it| it.1);
-            let names = match self.system.services.get(&node.id) {
-                Some(service) => service
-                    .hostname
-                    .iter()
-                    .chain(&service.names)
-                    .cloned()
-                    .chain(
-                        Some(node.id.to_string())
-                            .filter(|name| !self.system.is_name_of_service(name)),
-                    )
-                    .collect(),
-                None => [node.id.to_string(), node.class.to_string()]
-                    .into_iter()
-                    .filter(|name| !self.system.is_name_of_service(name))
-                    .collect(),
-            };
-            (address, names)
-        });
-        own.chain(extra).collect()
     }
 
     /// Notes how a server has carried out the fault with this key.
