@@ -6,6 +6,7 @@ mod file;
 pub(crate) mod inputs;
 mod mounts;
 mod networks;
+mod profiles;
 mod secrets;
 mod service;
 mod variables;
@@ -16,7 +17,6 @@ use std::sync::Arc;
 use netsplit::SortedSet;
 use netsplit_testbed::run::Run;
 use netsplit_testbed::scenario::ScenarioError;
-use serde_norway::Value;
 
 use self::file::{File, read_text, text_of};
 use crate::container::image::Image;
@@ -32,12 +32,16 @@ pub(crate) struct Project {
     file: File,
     pub(crate) name: String,
     pub(crate) services: Vec<Service>,
+    /// The names of the services that do not run, since none of their profiles is active.
+    pub(crate) inactive: Vec<String>,
 }
 
 impl Project {
-    /// `missing` makes the error if there is no such file.
+    /// `wanted` names a service that runs whatever its profiles are, as with `docker compose run`. `missing` makes the error if there is
+    /// no such file.
     pub(crate) fn read(
         path: &Path,
+        wanted: Option<&str>,
         missing: impl Fn(String) -> ScenarioError,
     ) -> Result<Project, ScenarioError> {
         let file = File::read(read_text(path, missing)?)?;
@@ -61,24 +65,7 @@ impl Project {
             .variable("COMPOSE_PROJECT_NAME")
             .or(text_of(&file.top["name"]))
             .unwrap_or(of_folder);
-        let profiles = file.variable("COMPOSE_PROFILES").unwrap_or_default();
-        let is_active = |service: &Value| {
-            let is_chosen = |own: &Value| {
-                profiles
-                    .split(',')
-                    .any(|profile| profile == "*" || own == profile)
-            };
-            service["profiles"]
-                .as_sequence()
-                .is_none_or(|own| own.is_empty() || own.iter().any(is_chosen))
-        };
-        let all = file.top["services"].as_mapping().into_iter().flatten();
-        let names = all
-            .filter(|(_, service)| is_active(service))
-            .filter_map(|(name, _)| text_of(name));
-        let mut services = names
-            .map(|service| service::read(&file, &name, &service))
-            .collect::<Result<Vec<_>, _>>()?;
+        let (mut services, inactive) = profiles::read_active(&file, &name, wanted)?;
         services.retain(|service| service.replicas > 0);
         if services.is_empty() {
             return Err(file
@@ -103,6 +90,7 @@ impl Project {
             file,
             name,
             services,
+            inactive,
         };
         project.add_links()?;
         project.check_volumes()?;

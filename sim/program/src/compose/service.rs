@@ -17,7 +17,7 @@ use crate::container::service::{Condition, Restart, Service, signal_number};
 /// The keys that have no meaning here: they are about the host, its resources or its protection.
 const PASSED_OVER: &str = "annotations attach blkio_config cap_add cap_drop cgroup cgroup_parent cpu_count cpu_percent cpu_period \
     cpu_quota cpu_rt_period cpu_rt_runtime cpu_shares cpus cpuset develop dns dns_opt dns_search domainname expose group_add init isolation \
-    label_file labels logging mac_address mem_limit mem_reservation mem_swappiness memswap_limit oom_kill_disable oom_score_adj pids_limit \
+    label_file labels logging mac_address mem_reservation mem_swappiness memswap_limit oom_kill_disable oom_score_adj pids_limit \
     platform ports privileged pull_policy read_only runtime security_opt shm_size stdin_open stop_grace_period storage_opt sysctls \
     tty ulimits userns_mode";
 
@@ -33,6 +33,20 @@ pub(super) fn listed(value: &Value) -> &[Value] {
     value
         .as_sequence()
         .map_or(std::slice::from_ref(value), Vec::as_slice)
+}
+
+/// The bytes of a size as Docker writes it, such as `512m`, `1.5GB` or `2 GiB`. Each unit is a power of 1,024.
+pub(super) fn bytes(text: &str) -> Option<u64> {
+    let text = text.to_ascii_lowercase();
+    let (number, unit) = text.split_at(text.find(char::is_alphabetic).unwrap_or(text.len()));
+    let is_unit = |prefix: &&str| {
+        ["", "b", "ib"]
+            .map(|end| format!("{prefix}{end}"))
+            .contains(&unit.to_owned())
+    };
+    let power = ["", "k", "m", "g", "t", "p"].iter().position(is_unit)?;
+    let number: f64 = number.trim_end().parse().ok()?;
+    (number >= 0.0).then(|| (number * (1_u64 << (10 * power)) as f64) as u64)
 }
 
 /// Reads one key of a service.
@@ -138,6 +152,9 @@ impl Reader<'_> {
                 if let Some(replicas) = value.get("replicas") {
                     service.replicas = self.replicas(replicas)?;
                 }
+                if let Some(limit) = value["resources"]["limits"].get("memory") {
+                    service.memory_limit = self.memory_limit(limit)?;
+                }
                 if let Some(policy) = value.get("restart_policy") {
                     service.restart =
                         self.restart(policy.get("condition").unwrap_or(&"any".into()))?;
@@ -151,8 +168,8 @@ impl Reader<'_> {
                     })?);
             }
             "network_mode" if *value == "bridge" => {}
-            // The project reads it.
-            "profiles" => {}
+            "mem_limit" => service.memory_limit = self.memory_limit(value)?,
+            "profiles" => service.profiles = listed(value).iter().filter_map(text_of).collect(),
             key if is_passed_over(key) => {}
             _ => {
                 let help = "remove it: each service is a machine of its own, with its own address, processes and disk";
@@ -298,6 +315,14 @@ impl Reader<'_> {
             Some("always" | "unless-stopped" | "any") => Ok(Restart::Always),
             _ => Err(self.invalid("write no, on-failure, always or unless-stopped")),
         }
+    }
+
+    /// As under Docker, 0 and -1 stand for no limit.
+    fn memory_limit(&self, value: &Value) -> Result<Option<u64>, ScenarioError> {
+        let text = self.text(value)?;
+        let limit = bytes(&text).or((text == "-1").then_some(0));
+        let limit = limit.ok_or_else(|| self.invalid("write a size such as 512m or 1.5g"))?;
+        Ok((limit > 0).then_some(limit))
     }
 
     fn replicas(&self, value: &Value) -> Result<u32, ScenarioError> {

@@ -12,7 +12,9 @@ fn read(text: &str) -> Result<Project, ScenarioError> {
     ] {
         fs::write(folder.path().join(name), text).unwrap();
     }
-    Project::read(&folder.path().join("compose.yaml"), |why| panic!("{why}"))
+    Project::read(&folder.path().join("compose.yaml"), None, |why| {
+        panic!("{why}")
+    })
 }
 
 #[test]
@@ -139,7 +141,8 @@ fn inputs_name_what_has_changed_and_nothing_else() {
             let more = if name == changed.0 { changed.1 } else { "" };
             fs::write(folder.join(name), format!("{text}{more}")).unwrap();
         }
-        let project = Project::read(&folder.join("compose.yaml"), |why| panic!("{why}")).unwrap();
+        let project =
+            Project::read(&folder.join("compose.yaml"), None, |why| panic!("{why}")).unwrap();
         // The mount of the whole folder has this.
         fs::remove_file(folder.join(".env")).unwrap();
         project.inputs()
@@ -194,7 +197,9 @@ fn refusal(compose: &str, variables: &str) -> String {
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("compose.yaml"), compose).unwrap();
     fs::write(folder.path().join(".env"), variables).unwrap();
-    let project = Project::read(&folder.path().join("compose.yaml"), |why| panic!("{why}"));
+    let project = Project::read(&folder.path().join("compose.yaml"), None, |why| {
+        panic!("{why}")
+    });
     let error = project
         .and_then(|project| project.image(&project.services[0]))
         .err();

@@ -40,6 +40,10 @@ pub(crate) struct Service {
     pub(crate) restart: Restart,
     pub(crate) stop_signal: Option<u8>,
     pub(crate) replicas: u32,
+    /// It runs only if one of these is active, or if it has none.
+    pub(crate) profiles: Vec<String>,
+    /// The most bytes of memory that it may use.
+    pub(crate) memory_limit: Option<u64>,
 }
 
 #[derive(Clone, Debug)]

@@ -197,7 +197,7 @@ pub(super) fn complete(
     );
     let (mut composed, mut testing) = (None, Vec::new());
     if let Some(path) = text(&document, &["options", "compose"]).filter(|path| !path.is_empty()) {
-        let project = Project::read(&shown_path(&folder.join(path)), |why| {
+        let project = Project::read(&shown_path(&folder.join(path)), None, |why| {
             invalid(source, &["compose"], why)
         })?;
         let found = Composed::new(project)?;
