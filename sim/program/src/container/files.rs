@@ -14,7 +14,7 @@ use super::service::Service;
 
 /// As in Linux.
 const MOST_LINKS: u32 = 40;
-const LONGEST_PATH: usize = 4096;
+pub(super) const LONGEST_PATH: usize = 4096;
 const SHARED_MEMORY: &str = "/dev/shm";
 
 /// The files of a container, as its node gets them.

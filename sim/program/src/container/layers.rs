@@ -14,8 +14,9 @@ use sha2::{Digest, Sha256};
 use tar::{Entry, EntryType};
 
 use super::archive::decompressed;
+use super::files::LONGEST_PATH;
 use super::sparse::Sparse;
-use super::{LONGEST_PATH, cache, resolve};
+use super::{cache, resolve};
 use crate::text::printable;
 
 /// The limits of all layers of an image together.
