@@ -33,7 +33,7 @@ const OUTPUTS: [&str; 9] = [
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) enum InputKind {
-    /// The compose file, or one that it extends.
+    /// A compose file, also one that overrides, is included or is extended.
     ComposeFile,
     /// A variable that is set, in the shell or in `.env`, and that is interpolated or passed to a container.
     Variable,

@@ -1,25 +1,40 @@
-//! Compose files, by the Compose specification. `file` has the YAML, `variables` the interpolation, `service` each key, and
-//! `inputs` the hashes of all that a run depends on. `budget` bounds the work of reading, and `secrets` keeps values out of messages.
+//! Compose files, by the Compose specification.
+//!
+//! | module | holds |
+//! |---|---|
+//! | `selection`, `loader`, `file` | which files a project has, how they become one, and that one with its errors |
+//! | `yaml`, `scalars`, `merge` | the tree of a file, its numbers and commands, and the rules of overrides |
+//! | `variables`, `scope` | interpolation; the variables and the relative paths of each file |
+//! | `profiles`, `service` | which services run, and their keys |
+//! | `environment`, `hooks`, `images`, `mounts`, `networks` | the keys of those subjects |
+//! | `inputs` | the hashes of all that a run depends on |
+//! | `budget`, `secrets` | the bound on the work of reading; the values that no message shows |
 
 mod budget;
+mod environment;
 mod file;
+mod hooks;
+mod images;
 pub(crate) mod inputs;
+mod loader;
+mod merge;
 mod mounts;
 mod networks;
 mod profiles;
+mod scalars;
+mod scope;
 mod secrets;
+mod selection;
 mod service;
 mod variables;
-
-use std::path::Path;
-use std::sync::Arc;
+mod yaml;
 
 use netsplit::SortedSet;
 use netsplit_testbed::run::Run;
 use netsplit_testbed::scenario::ScenarioError;
 
-use self::file::{File, read_text, text_of};
-use crate::container::image::Image;
+use self::file::File;
+pub(crate) use self::selection::Selection;
 use crate::container::service::Service;
 
 /// The most containers of a project, with all replicas.
@@ -30,6 +45,7 @@ const MOST_BINDS: usize = 2000;
 /// The services of a compose file, in its order.
 pub(crate) struct Project {
     file: File,
+    selection: Selection,
     pub(crate) name: String,
     pub(crate) services: Vec<Service>,
     /// The names of the services that do not run, since none of their profiles is active.
@@ -40,37 +56,26 @@ impl Project {
     /// `wanted` names a service that runs whatever its profiles are, as with `docker compose run`. `missing` makes the error if there is
     /// no such file.
     pub(crate) fn read(
-        path: &Path,
+        selection: impl Into<Selection>,
         wanted: Option<&str>,
         missing: impl Fn(String) -> ScenarioError,
     ) -> Result<Project, ScenarioError> {
-        let file = File::read(read_text(path, missing)?)?;
-        if file.top.get("include").is_some() {
-            return Err(file.refuse(
-                &["include"],
-                "make one file of them, with `docker compose config`",
-            ));
-        }
-        let of_folder = file
-            .folder
-            .file_name()
-            .unwrap_or_default()
-            .to_string_lossy()
-            .to_lowercase();
-        let of_folder = of_folder.replace(
-            |letter: char| !letter.is_ascii_alphanumeric() && !"-_".contains(letter),
-            "",
-        );
-        let name = file
-            .variable("COMPOSE_PROJECT_NAME")
-            .or(text_of(&file.top["name"]))
-            .unwrap_or(of_folder);
-        let (mut services, inactive) = profiles::read_active(&file, &name, wanted)?;
+        let mut selection = selection.into();
+        let file = loader::load(&mut selection, &missing)?;
+        let (mut services, inactive) = profiles::read_active(&file, &selection.profiles, wanted)?;
         services.retain(|service| service.replicas > 0);
         if services.is_empty() {
-            return Err(file
-                .error(&["services"], "this compose file has no service")
-                .help("list them under `services`"));
+            let (message, help) = match inactive.is_empty() {
+                true => (
+                    "this compose file has no service",
+                    "list them under `services`",
+                ),
+                false => (
+                    "no service of this compose file is active",
+                    "choose one of its profiles with --profile",
+                ),
+            };
+            return Err(file.error(&["services"], message).help(help));
         }
         let containers: usize = services
             .iter()
@@ -87,8 +92,9 @@ impl Project {
             return Err(file.refuse(&["services"], help));
         }
         let mut project = Project {
+            name: file.project.clone(),
             file,
-            name,
+            selection,
             services,
             inactive,
         };
@@ -97,15 +103,6 @@ impl Project {
         project.check_dependencies()?;
         project.find_shared_mounts();
         Ok(project)
-    }
-
-    /// The image of a service.
-    pub(crate) fn image(&self, service: &Service) -> Result<Arc<Image>, ScenarioError> {
-        Image::find(&service.image, &self.file.folder).map_err(|lack| {
-            let (message, help) = lack.explain(&service.image, service.build.as_deref());
-            self.error(service, "image", message)
-                .help(self.file.conceal(&help))
-        })
     }
 
     /// An error at a key of a service.
@@ -150,13 +147,14 @@ impl Project {
                 .iter()
                 .find(|(name, _)| self.file.top["services"].get(name).is_none())
             {
-                return Err(self.file.invalid(
-                    &["services", &service.name, "depends_on"],
-                    format!(
-                        "there is no service {}",
-                        self.file.conceal(&format!("`{name}`"))
-                    ),
-                ));
+                let (path, shown) = (
+                    ["services", &service.name, "depends_on"],
+                    self.file.conceal(&format!("`{name}`")),
+                );
+                let error = self
+                    .file
+                    .invalid(&path, format!("there is no service {shown}"));
+                return Err(self.file.at_part(error, &path, name));
             }
             service
                 .depends_on
@@ -188,3 +186,5 @@ impl Project {
 
 #[cfg(test)]
 mod tests;
+#[cfg(test)]
+mod tests_of_files;

@@ -1,25 +1,37 @@
 //! The keys of a service. Each is simulated, passed over, or refused.
 
-use std::path::PathBuf;
-
 use netsplit::sorted::SharedSort;
-use netsplit_format::source::shell_words;
+use netsplit_format::source::nearest;
 use netsplit_testbed::scenario::ScenarioError;
 use serde::de::DeserializeOwned;
 use serde_norway::Value;
 
 use super::budget::size_of_value;
-use super::file::{File, as_mapping, read_variables, text_of};
-use super::inputs::InputKind;
+use super::file::{File, text_of};
+use super::scalars::{self, bytes};
 use crate::container::health::{HealthSettings, nanoseconds};
 use crate::container::service::{Condition, Restart, Service, signal_number};
 
 /// The keys that have no meaning here: they are about the host, its resources or its protection.
 const PASSED_OVER: &str = "annotations attach blkio_config cap_add cap_drop cgroup cgroup_parent cpu_count cpu_percent cpu_period \
-    cpu_quota cpu_rt_period cpu_rt_runtime cpu_shares cpus cpuset develop dns dns_opt dns_search domainname expose group_add init isolation \
-    label_file labels logging mac_address mem_reservation mem_swappiness memswap_limit oom_kill_disable oom_score_adj pids_limit \
-    platform ports privileged pull_policy read_only runtime security_opt shm_size stdin_open stop_grace_period storage_opt sysctls \
-    tty ulimits userns_mode";
+    cpu_quota cpu_rt_period cpu_rt_runtime cpu_shares cpus cpuset credential_spec develop device_cgroup_rules dns dns_opt dns_search \
+    domainname expose group_add init isolation label_file labels logging mac_address mem_reservation mem_swappiness memswap_limit \
+    oom_kill_disable oom_score_adj pids_limit platform ports privileged pull_policy pull_refresh_after read_only runtime security_opt \
+    shm_size stdin_open stop_grace_period storage_opt sysctls tty ulimits userns_mode uts volume_driver";
+/// The keys that give a container something of the host or of another container. Most programs run without it.
+const UNSIMULATED: [&str; 7] = [
+    "devices",
+    "external_links",
+    "gpus",
+    "ipc",
+    "models",
+    "pid",
+    "umask",
+];
+/// The other keys, for the message about an unknown one.
+const SIMULATED: &str = "build command configs container_name depends_on deploy entrypoint env_file environment extends extra_hosts \
+    healthcheck hostname image links mem_limit network_mode networks post_start pre_start pre_stop profiles restart scale secrets \
+    stop_signal tmpfs user volumes volumes_from working_dir";
 
 const MOST_REPLICAS: u32 = 250;
 
@@ -33,20 +45,6 @@ pub(super) fn listed(value: &Value) -> &[Value] {
     value
         .as_sequence()
         .map_or(std::slice::from_ref(value), Vec::as_slice)
-}
-
-/// The bytes of a size as Docker writes it, such as `512m`, `1.5GB` or `2 GiB`. Each unit is a power of 1,024.
-pub(super) fn bytes(text: &str) -> Option<u64> {
-    let text = text.to_ascii_lowercase();
-    let (number, unit) = text.split_at(text.find(char::is_alphabetic).unwrap_or(text.len()));
-    let is_unit = |prefix: &&str| {
-        ["", "b", "ib"]
-            .map(|end| format!("{prefix}{end}"))
-            .contains(&unit.to_owned())
-    };
-    let power = ["", "k", "m", "g", "t", "p"].iter().position(is_unit)?;
-    let number: f64 = number.trim_end().parse().ok()?;
-    (number >= 0.0).then(|| (number * (1_u64 << (10 * power)) as f64) as u64)
 }
 
 /// Reads one key of a service.
@@ -68,8 +66,9 @@ pub(super) fn read(file: &File, project: &str, name: &str) -> Result<Service, Sc
     let keys = file.service(name)?;
     let size: usize = keys.values().map(size_of_value).sum();
     let mut keys = Vec::from_iter(keys.iter().filter(|(_, value)| !value.is_null()));
-    // `environment` overrides `env_file`, wherever it stands.
-    keys.shared_sort_by_key(|(key, _)| *key != "env_file");
+    // An env file can use the values of `environment`, wherever that stands.
+    // `deploy` overrides `restart` and `mem_limit`.
+    keys.shared_sort_by_key(|(key, _)| *key == "env_file" || *key == "deploy");
     for (key, value) in keys {
         let path = ["services", name, key.as_str().unwrap_or_default()];
         Reader {
@@ -87,10 +86,7 @@ pub(super) fn read(file: &File, project: &str, name: &str) -> Result<Service, Sc
     file.spend((size + variables.sum::<usize>()) * service.replicas as usize)?;
     if service.image.is_empty() {
         let help = "give it an `image`, or a `build`";
-        service
-            .build
-            .as_ref()
-            .ok_or_else(|| file.invalid(&["services", name], help))?;
+        (service.is_built).ok_or_else(|| file.invalid(&["services", name], help))?;
         service.image = format!("{project}-{name}");
     }
     Ok(service)
@@ -113,19 +109,24 @@ impl Reader<'_> {
         text_of(value).ok_or_else(|| self.invalid("write a string"))
     }
 
+    /// An empty string, as of a variable that is not set, leaves a setting to the image.
+    fn unless_empty(&self) -> Result<Option<String>, ScenarioError> {
+        Ok(Some(self.text(self.value)?).filter(|text| !text.is_empty()))
+    }
+
     fn read(&self, service: &mut Service) -> Result<(), ScenarioError> {
         let value = self.value;
         match self.path[2] {
             "image" => service.image = self.text(value)?,
-            "build" => service.build = Some(self.build()),
-            "entrypoint" => service.entrypoint = Some(self.words()?),
-            "command" => service.command = Some(self.words()?),
+            "build" => service.is_built = true,
+            "entrypoint" => service.entrypoint = Some(self.words(value)?),
+            "command" => service.command = Some(self.words(value)?),
             "env_file" => self.read_env_files(service)?,
             "environment" => self.read_environment(service)?,
-            "user" => service.user = Some(self.text(value)?),
-            "working_dir" => service.working_dir = Some(self.text(value)?),
-            "hostname" => service.hostname = Some(self.text(value)?),
-            "container_name" => service.names.push(self.text(value)?),
+            "user" => service.user = self.unless_empty()?,
+            "working_dir" => service.working_dir = self.unless_empty()?,
+            "hostname" => service.hostname = self.unless_empty()?,
+            "container_name" => service.names.extend(self.unless_empty()?),
             "networks" => self.read_networks(service)?,
             "extra_hosts" => self.read_extra_hosts(service),
             "volumes" | "tmpfs" | "secrets" | "configs" => {
@@ -148,18 +149,9 @@ impl Reader<'_> {
             }
             "restart" => service.restart = self.restart(value)?,
             "scale" => service.replicas = self.replicas(value)?,
-            "deploy" => {
-                if let Some(replicas) = value.get("replicas") {
-                    service.replicas = self.replicas(replicas)?;
-                }
-                if let Some(limit) = value["resources"]["limits"].get("memory") {
-                    service.memory_limit = self.memory_limit(limit)?;
-                }
-                if let Some(policy) = value.get("restart_policy") {
-                    service.restart =
-                        self.restart(policy.get("condition").unwrap_or(&"any".into()))?;
-                }
-            }
+            "deploy" => self.read_deploy(service)?,
+            "post_start" => service.post_start = self.hooks()?,
+            "pre_stop" => service.pre_stop = self.hooks()?,
             "stop_signal" => {
                 let number = signal_number(&self.text(value)?);
                 service.stop_signal =
@@ -170,89 +162,67 @@ impl Reader<'_> {
             "network_mode" if *value == "bridge" => {}
             "mem_limit" => service.memory_limit = self.memory_limit(value)?,
             "profiles" => service.profiles = listed(value).iter().filter_map(text_of).collect(),
-            key if is_passed_over(key) => {}
-            _ => {
-                let help = "remove it: each service is a machine of its own, with its own address, processes and disk";
-                return Err(self.file.refuse(&self.path, help));
+            _ => self.read_other(service)?,
+        }
+        Ok(())
+    }
+
+    /// Reads a key that is not simulated.
+    fn read_other(&self, service: &mut Service) -> Result<(), ScenarioError> {
+        let refuse = |help| Err(self.file.refuse(&self.path, help));
+        match (self.path[2], self.value.as_str()) {
+            (key, _) if is_passed_over(key) => {}
+            ("ipc", Some("" | "none" | "private" | "shareable")) | ("pid", Some("")) => {}
+            (key, _) if UNSIMULATED.contains(&key) => service.unsimulated.push(key.to_owned()),
+            ("use_api_socket", _) if *self.value == false => {}
+            ("use_api_socket", _) => {
+                return refuse("remove it: a node reaches nothing outside the simulation");
+            }
+            ("provider", _) => {
+                return refuse(
+                    "give the service an `image`: a provider is a program outside the simulation",
+                );
+            }
+            (key, _) => {
+                let known = [SIMULATED, PASSED_OVER]
+                    .into_iter()
+                    .flat_map(str::split_whitespace);
+                let help = match nearest(key, &Vec::from_iter(known.chain(UNSIMULATED))) {
+                    Some(near) => format!("did you mean `{near}`?"),
+                    None => "remove it, or begin its name with `x-`".to_owned(),
+                };
+                let message = format!("`{key}` is not a key of a service");
+                return Err(self.file.error(&self.path, message).help(help));
             }
         }
         Ok(())
     }
 
-    /// The arguments of `docker build`.
-    fn build(&self) -> String {
-        let context = self.value.as_str().or(self.value["context"].as_str());
-        let context = self
-            .file
-            .folder
-            .join(context.unwrap_or("."))
-            .components()
-            .collect::<PathBuf>();
-        let word = |path: &PathBuf| netsplit_format::source::shell_word(&path.to_string_lossy());
-        let file = self.value["dockerfile"]
-            .as_str()
-            .map(|name| format!("-f {} ", word(&context.join(name))));
-        file.unwrap_or_default() + &word(&context)
+    fn read_deploy(&self, service: &mut Service) -> Result<(), ScenarioError> {
+        let given = |value: &'_ Value| Some(value.clone()).filter(|value| !value.is_null());
+        let resources = &self.value["resources"];
+        if let Some(replicas) = given(&self.value["replicas"]) {
+            service.replicas = self.replicas(&replicas)?;
+        }
+        if let Some(limit) = given(&resources["limits"]["memory"]) {
+            service.memory_limit = self.memory_limit(&limit)?;
+        }
+        if !resources["reservations"]["devices"].is_null() {
+            service
+                .unsimulated
+                .push("deploy.resources.reservations.devices".to_owned());
+        }
+        if let Some(policy) = given(&self.value["restart_policy"]) {
+            service.restart = self.restart(policy.get("condition").unwrap_or(&"any".into()))?;
+        }
+        Ok(())
     }
 
-    fn words(&self) -> Result<Vec<String>, ScenarioError> {
-        match self.value {
-            // A shell would end the command at a `#`, and Compose does not.
-            Value::String(line) => {
-                let words =
-                    shell_words(&line.replace('#', "\0")).map_err(|why| self.invalid(why))?;
-                Ok(words.iter().map(|word| word.replace('\0', "#")).collect())
-            }
+    pub(super) fn words(&self, value: &Value) -> Result<Vec<String>, ScenarioError> {
+        match value {
+            Value::String(line) => scalars::words(line).map_err(|why| self.invalid(why)),
             list => listed(list).iter().map(|word| self.text(word)).collect(),
         }
-    }
-
-    fn read_env_files(&self, service: &mut Service) -> Result<(), ScenarioError> {
-        for item in listed(self.value) {
-            let path = self
-                .file
-                .folder
-                .join(self.text(item.get("path").unwrap_or(item))?);
-            if path.exists() || item["required"] != false {
-                let source = self.file.read_named(&path, |why| self.invalid(why))?;
-                self.file.note_file(InputKind::EnvFile, &source);
-                let lookup = |name: &str| self.file.variable(name);
-                read_variables(
-                    &source,
-                    (&lookup, &self.file.used),
-                    &mut service.environment,
-                )?;
-            }
-        }
-        for (name, value) in &service.environment {
-            self.file.used.values.add(name, value);
-        }
-        Ok(())
-    }
-
-    fn read_environment(&self, service: &mut Service) -> Result<(), ScenarioError> {
-        let invalid = || self.invalid("write a list of NAME=value, or a mapping");
-        let Value::Mapping(pairs) = as_mapping(self.value.clone()) else {
-            return Err(invalid());
-        };
-        if self.value.is_sequence() && !listed(self.value).iter().all(Value::is_string) {
-            return Err(invalid());
-        }
-        for (name, value) in pairs {
-            let name = text_of(&name).ok_or_else(invalid)?;
-            let value = match value {
-                Value::Null => None,
-                value => Some(text_of(&value).ok_or_else(invalid)?),
-            };
-            let value = value.or_else(|| self.file.variable(&name));
-            self.file.spend(value.as_ref().map_or(0, String::len))?;
-            self.file
-                .used
-                .values
-                .add_derived(&name, value.as_deref().unwrap_or_default());
-            service.environment.extend(value.map(|value| (name, value)));
-        }
-        Ok(())
     }
 
     fn dependencies(&self) -> Result<Vec<(String, Condition)>, ScenarioError> {
@@ -264,13 +234,15 @@ impl Reader<'_> {
             ));
         }
         let read = |(name, awaited): (&Value, &Value)| {
+            let name = self.text(name)?;
             let condition = match awaited["condition"].as_str() {
+                None if awaited.is_null() || awaited.is_mapping() => Condition::Started,
                 Some("service_started") => Condition::Started,
                 Some("service_healthy") => Condition::Healthy,
                 Some("service_completed_successfully") => Condition::Completed,
-                _ => return Err(self.invalid(help)),
+                _ => return Err(self.file.at_part(self.invalid(help), &self.path, name)),
             };
-            Ok((self.typed(name, help)?, condition))
+            Ok((name, condition))
         };
         let all = self.value.as_mapping().ok_or_else(|| self.invalid(help))?;
         all.iter().map(read).collect()
@@ -280,13 +252,19 @@ impl Reader<'_> {
         if self.value["disable"] == true {
             return Ok(Some(Vec::new()));
         }
-        let test = self.value.get("test").map(|test| match test.as_str() {
-            Some(line) => Ok(vec!["CMD-SHELL".to_owned(), line.to_owned()]),
-            None => self.typed(
-                test,
-                "write its `test` as a string, or as a list of strings",
-            ),
-        });
+        let test = self
+            .value
+            .get("test")
+            .filter(|test| !test.is_null())
+            .map(|test| match test.as_str() {
+                Some(line) => Ok(vec!["CMD-SHELL".to_owned(), line.to_owned()]),
+                None => (test
+                    .as_sequence()
+                    .and_then(|words| words.iter().map(text_of).collect()))
+                .ok_or_else(|| {
+                    self.invalid("write its `test` as a string, or as a list of strings")
+                }),
+            });
         test.transpose()
     }
 
@@ -310,7 +288,7 @@ impl Reader<'_> {
 
     fn restart(&self, value: &Value) -> Result<Restart, ScenarioError> {
         match self.text(value)?.split(':').next() {
-            Some("no" | "none" | "false") => Ok(Restart::Never),
+            Some("" | "no" | "none" | "false") => Ok(Restart::Never),
             Some("on-failure") => Ok(Restart::OnFailure),
             Some("always" | "unless-stopped" | "any") => Ok(Restart::Always),
             _ => Err(self.invalid("write no, on-failure, always or unless-stopped")),

@@ -68,13 +68,14 @@ pub(super) fn split_name(text: &str) -> (&str, &str) {
     })
 }
 
-/// The text up to the brace that closes an open one, and what follows that.
+/// The text up to the brace that closes an open one, or else up to the last brace, and what follows that.
 fn split_braces(text: &str) -> Option<(&str, &str)> {
     let mut depth = 0;
     let end = text.find(|letter| {
         depth += i32::from(letter == '{') - i32::from(letter == '}');
         depth < 0
-    })?;
+    });
+    let end = end.or_else(|| text.rfind('}'))?;
     Some((&text[..end], &text[end + 1..]))
 }
 
@@ -135,6 +136,10 @@ fn unquote(text: &str, quote: char) -> Option<(String, &str)> {
                 ('n', '"') => value.push('\n'),
                 ('r', '"') => value.push('\r'),
                 ('t', '"') => value.push('\t'),
+                ('a', '"') => value.push('\x07'),
+                ('b', '"') => value.push('\x08'),
+                ('f', '"') => value.push('\x0c'),
+                ('v', '"') => value.push('\x0b'),
                 ('\\', '"') => value.push('\\'),
                 ('$', '"') => value.push_str("$$"),
                 (letter, _) => value.extend(['\\', letter]),
@@ -196,6 +201,19 @@ pub(super) fn read_file(
         rest = next.trim_start();
     }
     Ok(())
+}
+
+/// The variables of a file with `format: raw`, whose values are all that follows the `=`.
+pub(super) fn read_raw_file(text: &str, lookup: Lookup<'_>) -> Vec<(String, String)> {
+    let lines = text.lines().map(str::trim_start);
+    let variable = |line: &str| match line.split_once('=') {
+        Some((name, value)) => Some((name.to_owned(), value.to_owned())),
+        None => Some((line.to_owned(), lookup(line)?)),
+    };
+    lines
+        .filter(|line| !line.starts_with('#'))
+        .filter_map(variable)
+        .collect()
 }
 
 #[cfg(test)]

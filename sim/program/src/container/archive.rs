@@ -7,6 +7,9 @@ use std::ops::Range;
 use std::path::{Component, Path, PathBuf};
 
 use netsplit::SortedMap;
+use ruzstd::decoding::errors::FrameDecoderError;
+use ruzstd::decoding::errors::ReadFrameHeaderError::SkipFrame;
+use ruzstd::decoding::{BlockDecodingStrategy, FrameDecoder};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
@@ -25,7 +28,7 @@ const NAME_ANNOTATIONS: [&str; 2] = [
 /// The files of which an archive has one if it holds images.
 const LISTS: [&str; 2] = ["manifest.json", "index.json"];
 /// The ends of the names of archives. Other files are known by their first bytes.
-const ENDINGS: [&str; 4] = [".tar", ".tgz", ".tar.gz", ".tar.zst"];
+pub(super) const ENDINGS: [&str; 4] = [".tar", ".tgz", ".tar.gz", ".tar.zst"];
 const BLOCK_BYTES: u64 = 512;
 const CUT_SHORT: &str = "the archive is damaged: it is cut short";
 
@@ -68,14 +71,39 @@ impl Descriptor {
     }
 }
 
+/// The bytes of all frames of a stream of zstd. A layer of `zstd:chunked` has one for each file, and its index in frames to skip.
+struct ZstdFrames<R>(R, FrameDecoder);
+
+impl<R: BufRead> Read for ZstdFrames<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let ZstdFrames(stream, decoder) = self;
+        while decoder.can_collect() == 0 {
+            if !decoder.is_finished() {
+                let decoded =
+                    decoder.decode_blocks(&mut *stream, BlockDecodingStrategy::UptoBlocks(1));
+                decoded.map_err(io::Error::other)?;
+            } else if stream.fill_buf()?.is_empty() {
+                return Ok(0);
+            } else {
+                match decoder.reset(&mut *stream) {
+                    Err(FrameDecoderError::ReadFrameHeaderError(SkipFrame { length, .. })) => {
+                        io::copy(&mut stream.by_ref().take(length.into()), &mut io::sink())?;
+                    }
+                    begun => begun.map_err(io::Error::other)?,
+                }
+            }
+        }
+        decoder.read(buffer)
+    }
+}
+
 /// The bytes of a stream that is compressed with gzip or zstd, or not at all. An archive does not say which, and whether it is.
 pub(super) fn decompressed<'a>(stream: impl Read + 'a) -> io::Result<(Box<dyn Read + 'a>, bool)> {
     let mut stream = BufReader::with_capacity(1 << 16, stream);
     Ok(match stream.fill_buf()? {
         [0x1f, 0x8b, ..] => (Box::new(flate2::bufread::MultiGzDecoder::new(stream)), true),
-        [0x28, 0xb5, 0x2f, 0xfd, ..] => {
-            let decoder = ruzstd::decoding::StreamingDecoder::new(stream);
-            (Box::new(decoder.map_err(io::Error::other)?), true)
+        [0x28, 0xb5, 0x2f, 0xfd, ..] | [0x50..=0x5f, 0x2a, 0x4d, 0x18, ..] => {
+            (Box::new(ZstdFrames(stream, FrameDecoder::new())), true)
         }
         _ => (Box::new(stream), false),
     })
@@ -225,11 +253,14 @@ impl Archive {
     /// Its images.
     pub(super) fn list(&self) -> io::Result<Vec<Listed>> {
         match self.json("manifest.json") {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                self.below("index.json", &[], DEEPEST_INDEX)
-            }
+            Err(error) if error.kind() == io::ErrorKind::NotFound => self.indexed(),
             listed => listed,
         }
+    }
+
+    /// The images of its layout. Among the names of each are the digests that lead to it.
+    pub(super) fn indexed(&self) -> io::Result<Vec<Listed>> {
+        self.below("index.json", &[], DEEPEST_INDEX)
     }
 
     /// The images for x86-64 that an index or a manifest leads to.
@@ -245,17 +276,23 @@ impl Archive {
             layers: layers.iter().map(Descriptor::path).collect(),
         }));
         for inner in manifests.iter().filter(|_| depth > 0) {
-            let architecture = inner
-                .platform
-                .as_ref()
-                .and_then(|platform| platform.get("architecture"));
-            if architecture.is_none_or(|name| name == "amd64") {
+            let fits = |(key, wanted): (&str, &str)| {
+                let own = inner
+                    .platform
+                    .as_ref()
+                    .and_then(|platform| platform.get(key));
+                own.is_none_or(|own| own == wanted)
+            };
+            if [("architecture", "amd64"), ("os", "linux")]
+                .into_iter()
+                .all(fits)
+            {
                 let own = NAME_ANNOTATIONS
                     .iter()
                     .filter_map(|key| inner.annotations.get(*key));
                 all.extend(self.below(
                     &inner.path(),
-                    &Vec::from_iter(own.chain(names).cloned()),
+                    &Vec::from_iter(own.chain([&inner.digest]).chain(names).cloned()),
                     depth - 1,
                 )?);
             }

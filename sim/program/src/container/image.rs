@@ -10,6 +10,7 @@ use std::{env, fs, io};
 use netsplit::SortedMap;
 use netsplit::sorted::SharedSort;
 use netsplit_format::source::shell_word;
+use netsplit_supervisor::Program;
 use serde::Deserialize;
 use sha2::{Digest, Sha256};
 
@@ -17,12 +18,16 @@ use super::archive::{Archive, Listed};
 use super::cache::{self, Draft};
 use super::health::HealthSettings;
 use super::layers::{Unpacker, hex};
+use super::reference::Reference;
 use crate::text::printable;
 
 /// The folder beside a scenario that has archives and layouts, and the variable that names further ones.
 const FOLDER: &str = "images";
 const VARIABLE: &str = "NETSPLIT_IMAGES";
 const ENGINES: [&str; 2] = ["docker", "podman"];
+/// How to get an image without an engine.
+pub(crate) const ELSEWHERE: &str =
+    "put archives or layouts into `images/` beside this file, or into a folder of $NETSPLIT_IMAGES";
 
 /// The images that this process has found, by name and folder. A sweep reads its scenario for each seed.
 static KNOWN: Mutex<SortedMap<(String, PathBuf), Arc<Image>>> = Mutex::new(SortedMap::new());
@@ -79,16 +84,15 @@ pub(crate) enum Lack {
 }
 
 impl Lack {
-    /// The message and the help of an error. `build` is the folder from which the image is built, if it is.
-    pub(crate) fn explain(&self, name: &str, build: Option<&str>) -> (String, String) {
-        let word = shell_word(name);
-        let command = build.map_or(format!("docker pull {word}"), |folder| {
-            format!("docker build -t {word} {folder}")
-        });
+    /// The message and the help of an error.
+    pub(crate) fn explain(&self, name: &str) -> (String, String) {
         match self {
             Lack::Missing => (
                 format!("the image `{name}` is missing"),
-                format!("run `{command}`; or put its archive or layout into `{FOLDER}/` beside this file, or into a folder of ${VARIABLE}"),
+                match is_path(name) {
+                    true => "put an archive of `docker save`, an OCI layout or a root there".to_owned(),
+                    false => format!("run `{} pull {}`; or {ELSEWHERE}", engine(), shell_word(name)),
+                },
             ),
             Lack::NoRoom(why) => (
                 format!("the image `{name}` cannot be unpacked: {why}"),
@@ -102,12 +106,15 @@ impl Lack {
     }
 }
 
-/// A name without what Docker adds to it.
-fn short_name(name: &str) -> &str {
-    let name = ["docker.io/", "localhost/", "library/"]
-        .iter()
-        .fold(name, |name, prefix| name.trim_start_matches(prefix));
-    name.trim_end_matches(":latest")
+/// The engine for the commands that a user is told to run: the first that this machine has.
+pub(crate) fn engine() -> &'static str {
+    let is_installed = |name: &&str| Program::search_path(name, Path::new(".")).is_some();
+    ENGINES.into_iter().find(is_installed).unwrap_or(ENGINES[0])
+}
+
+/// Whether the name of an image can only be a path.
+pub(crate) fn is_path(name: &str) -> bool {
+    name.starts_with(['.', '/'])
 }
 
 /// The error of a full cache says which folder that is.
@@ -127,12 +134,16 @@ fn listed_in(path: &Path, name: &str) -> io::Result<Option<(Archive, Listed)>> {
         return Ok(None);
     }
     let archive = Archive::open(path)?;
+    let reference = Reference::parse(name);
     let has_name = |image: &Listed| {
-        let mut tags = image.repo_tags.iter().flatten();
-        tags.any(|tag| short_name(tag) == short_name(name))
+        let mut names = image.repo_tags.iter().flatten();
+        names.any(|own| reference.matches(own, path))
     };
     let listed = archive.has_images().then(|| archive.list()).transpose()?;
     let listed = listed.into_iter().flatten().find(has_name);
+    // The list of `docker save` has no digests. Its index has, and may name manifests that were never pulled.
+    let by_digest = || archive.indexed().ok()?.into_iter().find(has_name);
+    let listed = listed.or_else(|| reference.has_digest().then(by_digest).flatten());
     Ok(listed.map(|listed| (archive, listed)))
 }
 
@@ -155,9 +166,7 @@ impl Image {
     fn search(name: &str, folder: &Path) -> io::Result<Option<Image>> {
         // A folder with the name of an image usually has its sources, so a path must look like one.
         let path = folder.join(name);
-        if path.exists()
-            && (name.starts_with(['.', '/']) || path.is_file() || Archive::is_in(&path))
-        {
+        if path.exists() && (is_path(name) || path.is_file() || Archive::is_in(&path)) {
             return Image::at(&path).map(Some);
         }
         let named = env::var_os(VARIABLE).unwrap_or_default();
@@ -166,13 +175,17 @@ impl Image {
             .chain(env::split_paths(&named))
         {
             let mut paths = Vec::from_iter(
-                fs::read_dir(folder)
+                fs::read_dir(&folder)
                     .into_iter()
                     .flatten()
                     .flatten()
                     .map(|entry| entry.path()),
             );
             paths.shared_sort();
+            // The folder may be one layout with many images.
+            if folder.join("oci-layout").is_file() {
+                paths.insert(0, folder);
+            }
             // An archive that cannot be read may be the one, so no other takes its place.
             for path in paths {
                 let named = |error| cache::at(path.display(), &error);

@@ -183,11 +183,14 @@ impl Unpacker {
         }
         if let Some(hidden) = name.to_str().and_then(|name| name.strip_prefix(WHITEOUT)) {
             let path = folder.join(hidden);
-            let is_lower = !["", ".", ".."].contains(&hidden) && !self.made.contains(&path);
-            return if is_lower {
-                remove(&self.root.real_path(&path))
-            } else {
-                Ok(())
+            let real = self.root.real_path(&path);
+            return match self.made.contains(&path) {
+                _ if ["", ".", ".."].contains(&hidden) => Ok(()),
+                false => remove(&real),
+                true if fs::symlink_metadata(&real).is_ok_and(|own| own.is_dir()) => {
+                    self.hide_below(&path)
+                }
+                true => Ok(()),
             };
         }
         self.make_folder(folder)?;

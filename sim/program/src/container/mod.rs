@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `service` | what a compose file or a class says of a container |
 //! | `image` | from a name to an unpacked image with its configuration |
+//! | `reference` | the forms of the name of an image |
 //! | `archive`, `layers`, `sparse` | the files of an image, and its layers |
 //! | `files` | the root of a container, with its mounts |
 //! | `cache` | the folder of unpacked images |
@@ -16,6 +17,7 @@ mod files;
 pub(crate) mod health;
 pub(crate) mod image;
 mod layers;
+mod reference;
 pub(crate) mod service;
 mod sparse;
 mod users;
@@ -23,12 +25,12 @@ mod users;
 use std::io;
 use std::path::Path;
 
-use netsplit_supervisor::{Program, RootedCommand, StartError};
+use netsplit_supervisor::{Program, Root, RootedCommand, StartError};
 
 pub(crate) use self::files::{Files, resolve};
 use self::health::HealthTimes;
 use self::image::Image;
-use self::service::{Service, signal_number};
+use self::service::{Hook, Service, signal_number};
 use crate::host::programs::Command;
 use crate::identity::Identity;
 
@@ -44,6 +46,34 @@ pub(crate) struct Container {
     /// Its `timeout`, `interval`, `retries` and `start_period`.
     pub(crate) health_times: HealthTimes,
     pub(crate) stop_signal: Option<u8>,
+    pub(crate) post_start: Vec<RootedCommand>,
+    pub(crate) pre_stop: Vec<RootedCommand>,
+}
+
+/// How hooks start in a container whose entrypoint starts so. `has_home` tells whether its image or its service sets `HOME`.
+fn hook_commands(
+    hooks: &[Hook],
+    (root, start): (&Root, &RootedCommand),
+    has_home: bool,
+) -> Result<Vec<RootedCommand>, String> {
+    let command = |hook: &Hook| {
+        let mut command = start.clone();
+        command.words.clone_from(&hook.words);
+        if let Some(user) = &hook.user {
+            let (owner, home) = users::find(root, user)?;
+            command.owner = owner;
+            command
+                .variables
+                .extend((!has_home).then(|| ("HOME".to_owned(), home)));
+        }
+        if let Some(folder) = &hook.working_dir {
+            command.working_directory =
+                resolve(root, Path::new(folder)).map_err(|error| error.to_string())?;
+        }
+        command.variables.extend(hook.environment.iter().cloned());
+        Ok(command)
+    };
+    hooks.iter().map(command).collect()
 }
 
 /// The command of the health check, which is empty without one, and its times.
@@ -86,7 +116,8 @@ impl Container {
             .env
             .iter()
             .flatten()
-            .filter_map(|variable| variable.split_once('='));
+            .filter_map(|variable| variable.split_once('='))
+            .filter(|(name, _)| !service.unset.contains(*name));
         let own = service
             .environment
             .iter()
@@ -103,21 +134,28 @@ impl Container {
         let entrypoint = service.entrypoint.as_ref().or(config.entrypoint.as_ref());
         let (health, health_times) = health_check(image, service);
         let of_image = config.stop_signal.as_deref().and_then(signal_number);
+        let start = RootedCommand {
+            words: entrypoint
+                .into_iter()
+                .chain(command)
+                .flatten()
+                .cloned()
+                .collect(),
+            variables: all
+                .map(|(name, value)| (name.to_owned(), value.to_owned()))
+                .collect(),
+            working_directory,
+            owner,
+            digest: image.digest.clone(),
+        };
+        let has_home = start.variables[usual.len()..]
+            .iter()
+            .any(|(name, _)| name == "HOME");
+        let commands = |hooks| hook_commands(hooks, (&files.root, &start), has_home);
         Ok(Container {
-            start: RootedCommand {
-                words: entrypoint
-                    .into_iter()
-                    .chain(command)
-                    .flatten()
-                    .cloned()
-                    .collect(),
-                variables: all
-                    .map(|(name, value)| (name.to_owned(), value.to_owned()))
-                    .collect(),
-                working_directory,
-                owner,
-                digest: image.digest.clone(),
-            },
+            post_start: commands(&service.post_start)?,
+            pre_stop: commands(&service.pre_stop)?,
+            start,
             files,
             health,
             health_times,

@@ -1,10 +1,9 @@
 //! The settings of a container beside those of its image.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
+use std::ops::RangeInclusive;
 use std::path::PathBuf;
-
-use netsplit_format::words::SIGNALS;
 
 use super::health::HealthSettings;
 
@@ -13,11 +12,13 @@ use super::health::HealthSettings;
 pub(crate) struct Service {
     pub(crate) name: String,
     pub(crate) image: String,
-    /// The folder from which its image is built, if it is.
-    pub(crate) build: Option<String>,
+    /// Whether Compose builds its image.
+    pub(crate) is_built: bool,
     pub(crate) entrypoint: Option<Vec<String>>,
     pub(crate) command: Option<Vec<String>>,
     pub(crate) environment: BTreeMap<String, String>,
+    /// The variables that it does not have, whatever its image says.
+    pub(crate) unset: BTreeSet<String>,
     pub(crate) user: Option<String>,
     pub(crate) working_dir: Option<String>,
     pub(crate) hostname: Option<String>,
@@ -37,6 +38,10 @@ pub(crate) struct Service {
     /// As an image has it: `CMD`, `CMD-SHELL` or `NONE`, and then the words.
     pub(crate) health: Option<Vec<String>>,
     pub(crate) health_settings: HealthSettings,
+    pub(crate) post_start: Vec<Hook>,
+    pub(crate) pre_stop: Vec<Hook>,
+    /// Its keys that give it something which no node has, such as a device.
+    pub(crate) unsimulated: Vec<String>,
     pub(crate) restart: Restart,
     pub(crate) stop_signal: Option<u8>,
     pub(crate) replicas: u32,
@@ -65,6 +70,15 @@ pub(crate) struct Shared {
     pub(crate) name: String,
 }
 
+/// A command that runs in a container after its start, or before its stop. What it leaves out is the container's.
+#[derive(Clone, Debug)]
+pub(crate) struct Hook {
+    pub(crate) words: Vec<String>,
+    pub(crate) user: Option<String>,
+    pub(crate) working_dir: Option<String>,
+    pub(crate) environment: Vec<(String, String)>,
+}
+
 /// What a service waits for.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Condition {
@@ -82,12 +96,31 @@ pub(crate) enum Restart {
     Always,
 }
 
-/// The number of a signal that is written as `SIGINT`, `INT` or `2`.
-pub(crate) fn signal_number(name: &str) -> Option<u8> {
-    let known = SIGNALS
-        .iter()
-        .find(|signal| signal.0 == name.trim_start_matches("SIG"));
-    known
-        .map(|signal| signal.1)
+/// The signals of Linux on x86-64, from the number 1 on.
+const SIGNAL_NAMES: &str = "HUP INT QUIT ILL TRAP ABRT BUS FPE KILL USR1 SEGV USR2 PIPE ALRM TERM STKFLT CHLD CONT STOP TSTP TTIN TTOU \
+    URG XCPU XFSZ VTALRM PROF WINCH IO PWR SYS";
+/// The real-time signals that the C library leaves to programs.
+const REAL_TIME: RangeInclusive<u8> = 34..=64;
+
+/// The number of a signal that is written as `SIGINT`, `INT`, `2` or `SIGRTMIN+3`.
+pub(crate) fn signal_number(written: &str) -> Option<u8> {
+    let written = written.to_ascii_uppercase();
+    let name = written.trim_start_matches("SIG");
+    let real_time = |prefix: &str, base: &u8| {
+        let offset = name.strip_prefix(prefix)?;
+        let offset = if offset.is_empty() {
+            0
+        } else {
+            offset.parse().ok()?
+        };
+        base.checked_add_signed(offset)
+            .filter(|number| REAL_TIME.contains(number))
+    };
+    let known = (1..)
+        .zip(SIGNAL_NAMES.split_whitespace())
+        .find(|(_, known)| *known == name);
+    (known.map(|(number, _)| number))
+        .or_else(|| real_time("RTMIN", REAL_TIME.start()))
+        .or_else(|| real_time("RTMAX", REAL_TIME.end()))
         .or(name.parse().ok().filter(|number| (1..=64).contains(number)))
 }

@@ -4,6 +4,7 @@ mod checks;
 mod crashes;
 mod exit;
 mod harness;
+mod hooks;
 mod operations;
 
 use std::collections::BTreeMap;
@@ -21,6 +22,8 @@ use netsplit_testbed::random::{Key, Purpose, Stream};
 use self::crashes::Symptoms;
 use self::exit::backoff;
 use self::harness::{POLL_INTERVAL, RunningTest};
+use self::hooks::Hooks;
+pub(crate) use self::hooks::PostStart;
 use super::hosted::{Hosted, clock};
 use super::links::{Links, Owner};
 use super::sockets;
@@ -71,6 +74,7 @@ pub(crate) struct Server {
     tests: BTreeMap<CommandId, RunningTest>,
     health_check: Option<CommandId>,
     failed_health_checks: u64,
+    hooks: Option<Hooks>,
     /// Whether it has listened in this life.
     has_listened: bool,
     /// Whether its disk has refused a write or a sync in this life.
@@ -152,6 +156,9 @@ impl Server {
             }
         }
         self.hosted = sockets::start(run, (self.me, Owner::Main), command, node, now);
+        if is_server {
+            self.plan_post_start(run, out);
+        }
     }
 
     /// Hands an input to the guest. Returns whether it has something to do.
@@ -167,6 +174,7 @@ impl Server {
         match input {
             Input::Fired(Timer::Poll) => return self.poll(run, out),
             Input::Fired(Timer::Health) => return self.check_health(run, out),
+            Input::Fired(Timer::Hook) => self.start_hook(run, out),
             Input::Fired(_) => {
                 if let Phase::Waiting(first) = self.phase {
                     match run.is_waiting(self.me) {
@@ -194,13 +202,7 @@ impl Server {
             Input::Failed(_) => return false,
             Input::Quit => {
                 self.is_asked_to_stop = true;
-                let own = self
-                    .installation
-                    .container
-                    .as_ref()
-                    .and_then(|container| container.stop_signal);
-                let signal = own.unwrap_or(self.system.class(self.me).stop_signal.number());
-                guest.map_or_else(|| out.stop("was asked to stop"), |it| it.signal(signal));
+                self.begin_stop(run, out);
             }
             input => {
                 let mut is_admitted = false;
@@ -271,7 +273,7 @@ impl Server {
     }
 
     fn become_ready(&mut self, run: &mut Run, out: &mut Outbox<System>) {
-        if self.is_starting() && !self.is_installing() {
+        if self.is_starting() && !self.is_installing() && !self.waits_for_hooks() {
             self.phase = Phase::Ready;
             run.on_ready(self.me);
             out.note(IS_READY);
@@ -351,6 +353,7 @@ impl Process for Server {
             tests: BTreeMap::new(),
             health_check: None,
             failed_health_checks: 0,
+            hooks: None,
             has_listened: false,
             phase: Phase::Starting(0),
             hosted: None,

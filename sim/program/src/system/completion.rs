@@ -13,7 +13,7 @@ use netsplit_testbed::scenario::{ScenarioError, Vocabulary};
 use toml::{Table, Value};
 
 use super::vocabulary::class_name;
-use crate::compose::Project;
+use crate::compose::{Project, Selection};
 use crate::container::Files;
 use crate::container::image::Image;
 use crate::container::service::Service;
@@ -196,10 +196,8 @@ pub(super) fn complete(
         &text(&document, &["options", "origin", "folder"]).unwrap_or_default(),
     );
     let (mut composed, mut testing) = (None, Vec::new());
-    if let Some(path) = text(&document, &["options", "compose"]).filter(|path| !path.is_empty()) {
-        let project = Project::read(&shown_path(&folder.join(path)), None, |why| {
-            invalid(source, &["compose"], why)
-        })?;
+    if let Some(selection) = selection(&document, &folder) {
+        let project = Project::read(selection, None, |why| invalid(source, &["compose"], why))?;
         let found = Composed::new(project)?;
         found.0.add_to(&mut document, source)?;
         (composed, testing) = (Some(found.0), found.1);
@@ -249,6 +247,27 @@ pub(super) fn complete(
         )
     };
     Ok((document != original || composed.is_some()).then(|| (rewritten(), composed)))
+}
+
+/// The compose files that a scenario names, if it names any.
+fn selection(document: &Document, folder: &Path) -> Option<Selection> {
+    let texts = |key| {
+        let value = document.at(&["options", key]);
+        let items = value
+            .and_then(Value::as_array)
+            .map_or(Vec::from_iter(value), Vec::from_iter);
+        items
+            .into_iter()
+            .filter_map(Value::as_str)
+            .filter(|text| !text.is_empty())
+    };
+    let paths = |key| Vec::from_iter(texts(key).map(|path| shown_path(&folder.join(path))));
+    Some(Selection {
+        files: Some(paths("compose")).filter(|files| !files.is_empty())?,
+        is_complete: document.at(&["options", "compose"])?.is_array(),
+        profiles: texts("profiles").map(str::to_owned).collect(),
+        env_files: paths("env_files"),
+    })
 }
 
 /// A path as the user would type it.

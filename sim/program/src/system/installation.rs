@@ -197,7 +197,7 @@ impl Description {
                     return Ok(None);
                 }
                 Err(lack) => {
-                    let (message, help) = lack.explain(&image, None);
+                    let (message, help) = lack.explain(&image);
                     return Err(error_at(source, &["nodes", name, "image"], message).help(help));
                 }
             },

@@ -38,6 +38,8 @@ pub(crate) enum Timer {
     Abandon,
     /// A client gives up a command.
     CommandTimeout,
+    /// A container starts its next hook.
+    Hook,
 }
 
 /// An event of a server, with its index among those of the scenario.

@@ -44,8 +44,13 @@ pub(crate) struct Options {
     pub(crate) file_system: FileSystem,
     /// What the clocks show at the start, in UTC: a time, or a day, which begins at 23:00.
     pub(crate) date: Date,
-    /// A compose file. Its services are the servers, in a class for each image, and `nodes` follows from it.
-    pub(crate) compose: String,
+    /// A compose file. Its services are the servers, in a class for each image, and `nodes` follows from it. It gets its override file as
+    /// under `docker compose up`. A list names all files, as `-f` does.
+    pub(crate) compose: Words,
+    /// The active profiles of the compose file. Default: those of `COMPOSE_PROFILES`.
+    pub(crate) profiles: Words,
+    /// The files with the variables of the compose file. Default: `.env` beside it.
+    pub(crate) env_files: Words,
     /// The model of `check` for the history that guests write to `$NETSPLIT_HISTORY`. Default: the one that its operations fit.
     pub(crate) history: String,
     /// The classes of servers, by name; required without `compose`.
@@ -246,7 +251,9 @@ impl Default for Options {
             convergence: Span::secs(10),
             file_system: FileSystem::Posix,
             date: Date::DEFAULT,
-            compose: String::new(),
+            compose: Words::default(),
+            profiles: Words::default(),
+            env_files: Words::default(),
             history: String::new(),
             nodes: BTreeMap::new(),
             setup: Vec::new(),

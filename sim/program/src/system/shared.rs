@@ -30,6 +30,7 @@ use crate::harness::assertions::ASSERTION;
 use crate::harness::composer::{Composer, Stage};
 use crate::host::guests::Guests;
 use crate::host::message::Payload;
+use crate::host::server::PostStart;
 use crate::host::storage::Storage;
 
 pub(crate) type Shared = Rc<RefCell<Run>>;
@@ -85,6 +86,8 @@ pub(crate) struct Run {
     pub(crate) unready: BTreeSet<NodeId>,
     /// The containers that have done their work and exited, and never start again.
     pub(crate) completed: BTreeSet<NodeId>,
+    /// The containers whose `post_start` has run.
+    pub(crate) post_started: BTreeMap<NodeId, PostStart>,
     /// How often each container with a restart policy has exited in a row, and when last.
     pub(crate) exits: BTreeMap<NodeId, (u32, Time)>,
     pub(crate) composer: Option<Composer>,
@@ -198,6 +201,7 @@ impl Run {
             ready: BTreeSet::new(),
             unready: system.servers.keys().copied().collect(),
             completed: BTreeSet::new(),
+            post_started: BTreeMap::new(),
             exits: BTreeMap::new(),
             composer: system
                 .has_composer()
@@ -272,7 +276,12 @@ impl Run {
         let lacks = |(name, condition): &(String, Condition)| {
             let mut awaited = services.iter().filter(|(_, service)| service.name == *name);
             !awaited.all(|(id, _)| match condition {
-                Condition::Started => self.guests.starts.contains_key(id),
+                Condition::Started if services[id].post_start.is_empty() => {
+                    self.guests.starts.contains_key(id)
+                }
+                Condition::Started => {
+                    self.post_started.contains_key(id) || self.completed.contains(id)
+                }
                 Condition::Healthy => self.ready.contains(id),
                 Condition::Completed => self.completed.contains(id),
             })

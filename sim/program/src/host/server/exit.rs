@@ -27,11 +27,18 @@ impl Server {
             .map(|it| sockets::end(run, (it, Owner::Main), &mut self.links, out))
             .unwrap_or_default();
         let me = self.me;
-        self.role = None;
+        (self.role, self.hooks) = (None, None);
         if let Some(missing) = self.symptoms.missing_behind(None, ending) {
             return run
                 .guests
                 .give_up(format!("{missing}, so {me} {ending}{log}"));
+        }
+        if let Some(key) = self
+            .unsimulated_key(run)
+            .filter(|_| *ending != Ending::Exit(0))
+        {
+            let cause = format!("before it was ever ready, perhaps since `{key}` is not simulated");
+            return run.guests.give_up(format!("{me} {ending} {cause}{log}"));
         }
         let is_crash = !self.is_ended_by_operator(ending) && !self.is_crash_excused(run);
         if let Some(crash) = self.symptoms.crash(ending).filter(|_| is_crash) {
@@ -113,6 +120,13 @@ impl Server {
                 .guests
                 .fail(KEEPS_RUNNING, unexpected_end(me, ending, log)),
         }
+    }
+
+    /// A key of its service that may be why it ends: one that is not simulated, unless it has been ready without.
+    fn unsimulated_key(&self, run: &Run) -> Option<&String> {
+        let is_doubtful = !run.ready.contains(&self.me) && !self.is_asked_to_stop;
+        let service = self.system.services.get(&self.me).filter(|_| is_doubtful)?;
+        service.unsimulated.first()
     }
 
     /// Whether another service waits for it to complete.

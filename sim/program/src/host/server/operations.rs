@@ -99,7 +99,7 @@ impl Server {
         out: &mut Outbox<System>,
     ) {
         for ended in ended {
-            if self.end_own_command(run, &ended, out) {
+            if self.end_hook(run, &ended, out) || self.end_own_command(run, &ended, out) {
                 continue;
             }
             let (id, ending) = ended;
