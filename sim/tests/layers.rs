@@ -22,7 +22,7 @@ const ENGINE: [&str; 7] = [
 const PACKAGES: &str = "format raw supervisor checkers histories workloads testbed model_check escapes program search report cli async test tokio madsim shipped .";
 
 /// Modules of the testbed, from the bottom up.
-const LAYERS: &str = "debug_text name random panics journal load faults setup world performance scenario quality generate run modes";
+const LAYERS: &str = "debug_text name services random panics journal load faults setup world performance scenario quality generate run modes";
 
 /// Lines of code below some paths, each with its file.
 fn lines(paths: &[&str]) -> Vec<(String, String)> {

@@ -1,6 +1,9 @@
 //! Ids of nodes, operations, flushes, streams and incarnations.
 
+mod name_table;
+
 use std::fmt;
+use std::hash::{Hash, Hasher};
 use std::str::FromStr;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -8,12 +11,19 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 /// A node: a letter for its class and a number from 1, printed `n3` or `c1`.
 ///
 /// Ordered by letter, then number. Four bytes, so that messages can carry it for free.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+///
+/// A container is printed by the [name](NodeId::named) of its service instead. The id itself has that name, so every text of every
+/// thread has it, and none is rewritten.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct NodeId(u32);
+
+/// The bit of an id that has a name. Below it are eight bits of the number, and then the index of the name.
+const NAMED: u32 = 1 << 23;
+const NAME_BITS: u32 = 15;
 
 impl NodeId {
     /// Largest number of a node.
-    pub const MAX_NUMBER: u32 = (1 << 24) - 1;
+    pub const MAX_NUMBER: u32 = NAMED - 1;
 
     /// Node `number` (from 1) of the class `letter` (a lower-case ASCII letter).
     ///
@@ -29,6 +39,34 @@ impl NodeId {
             "nodes are numbered from 1"
         );
         NodeId((letter as u32) << 24 | number)
+    }
+
+    /// Node `number` of a class whose nodes all have names, and whose letter may be any ASCII character. It equals only an id with
+    /// the same name. Its order, its hash and its code do not depend on the name.
+    ///
+    /// Returns `None` if the number is not from 1 to 255, or if this process has given 32,768 different names.
+    #[doc(hidden)]
+    pub fn named(letter: char, number: u32, name: &str) -> Option<NodeId> {
+        if !letter.is_ascii() || !(1..NAMED >> NAME_BITS).contains(&number) {
+            return None;
+        }
+        let index = name_table::index(name, 1 << NAME_BITS)?;
+        Some(NodeId(
+            (letter as u32) << 24 | NAMED | number << NAME_BITS | index,
+        ))
+    }
+
+    /// Its name, if it is printed by one.
+    #[doc(hidden)]
+    pub fn name(self) -> Option<&'static str> {
+        (self.0 & NAMED != 0).then(|| name_table::name(self.0 % (1 << NAME_BITS)))
+    }
+
+    /// Whether a text stands for this node: its name, or its letter and number.
+    #[doc(hidden)]
+    pub fn is_called(self, text: &str) -> bool {
+        let has_code = |id: NodeId| id.code() == self.code();
+        self.name() == Some(text) || text.parse().is_ok_and(has_code)
     }
 
     /// The node before this one in its class, for a mode that numbers its servers [from 0](crate::Extras::numbers_from_zero). `n0` stays.
@@ -58,20 +96,25 @@ impl NodeId {
     /// Number within its class, from 1.
     #[inline]
     pub const fn number(self) -> u32 {
-        self.0 & NodeId::MAX_NUMBER
+        let rest = self.0 & NodeId::MAX_NUMBER;
+        match self.0 & NAMED {
+            0 => rest,
+            _ => rest >> NAME_BITS,
+        }
     }
 
     /// Letter and number in one integer.
     #[inline]
     pub const fn code(self) -> u32 {
-        self.0
+        self.0 & 0xff << 24 | self.number()
     }
 
     /// Node of that code; `None` if no node can have it.
     #[inline]
     pub fn from_code(code: u32) -> Option<NodeId> {
         let node = NodeId(code);
-        (node.letter().is_ascii_lowercase() && node.number() > 0).then_some(node)
+        (code & NAMED == 0 && node.letter().is_ascii_lowercase() && node.number() > 0)
+            .then_some(node)
     }
 
     /// Whether it is a client.
@@ -81,9 +124,20 @@ impl NodeId {
     }
 }
 
+/// The index of a name depends on what else the process has read, so no digest may see it.
+impl Hash for NodeId {
+    #[inline]
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        state.write_u32(self.code());
+    }
+}
+
 impl fmt::Display for NodeId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(&format!("{}{}", self.letter(), self.number()))
+        match self.name() {
+            Some(name) => f.pad(name),
+            None => f.pad(&format!("{}{}", self.letter(), self.number())),
+        }
     }
 }
 
@@ -247,11 +301,38 @@ mod tests {
     }
 
     #[test]
+    fn name_changes_what_is_printed_and_neither_order_nor_hash() {
+        struct Bytes(Vec<u8>);
+        impl Hasher for Bytes {
+            fn write(&mut self, bytes: &[u8]) {
+                self.0.extend(bytes);
+            }
+            fn finish(&self) -> u64 {
+                0
+            }
+        }
+        let hashed = |id: NodeId| {
+            let mut bytes = Bytes(Vec::new());
+            id.hash(&mut bytes);
+            bytes.0
+        };
+        let last = NodeId::named('s', 255, "api").unwrap();
+        let first = NodeId::named('s', 1, "cache").unwrap();
+        assert_eq!(format!("{first:<6}{last:?}"), "cache api");
+        assert!(NodeId::client(9) < first && first < last && last < NodeId::new('t', 1));
+        assert_eq!(hashed(last), hashed(NodeId::new('s', 255)));
+        assert_eq!(NodeId::named('s', 1, "cache"), Some(first));
+        assert!(first.is_called("s1") && first.is_called("cache") && !first.is_called("s2"));
+        assert!(!first.is_client());
+        assert_eq!(NodeId::named('s', 256, "api"), None);
+    }
+
+    #[test]
     fn what_is_printed_is_read_and_nothing_else() {
-        for name in ["n1", "c12", "d16777215"] {
+        for name in ["n1", "c12", "d8388607"] {
             assert_eq!(name.parse::<NodeId>().unwrap().to_string(), name);
         }
-        for wrong in ["", "n", "n0", "n01", "n+1", "N1", "1", "n16777216", "n1 "] {
+        for wrong in ["", "n", "n0", "n01", "n+1", "N1", "1", "n8388608", "n1 "] {
             assert_eq!(wrong.parse::<NodeId>(), Err(BadNodeId), "{wrong}");
         }
     }

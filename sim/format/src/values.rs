@@ -101,7 +101,7 @@ forms! {
     Group "Names" |_| {
         let words = words::TARGETS.map(|word| format!("`\"{word}\"`")).join(", ");
         names("NAMES", &format!(
-            "a name or a list of names: nodes `\"n1\"` and `\"c1\"`, the mode's roles and classes, {words}, zones, `\"any_zone\"`"
+            "a name or a list of names: nodes `\"n1\"` and `\"c1\"`, the mode's roles and classes, services `\"api\"`, `\"api-1\"` and `\"any_api\"`, {words}, zones, `\"any_zone\"`"
         ))
     };
     Promises "Promises" |_| names(

@@ -34,6 +34,29 @@ const PAYLOAD: &str = "payload";
 /// Target of the system calls of supervised programs. They cost time to decode, so only directives select them.
 const SYSCALL: &str = "syscall";
 
+/// Width of a column with the names of nodes.
+#[derive(Clone, Copy, Debug)]
+pub struct Column(pub(super) usize);
+
+impl Default for Column {
+    fn default() -> Column {
+        Column(4)
+    }
+}
+
+impl Column {
+    /// A longer name moves only its own lines.
+    const WIDEST: usize = 24;
+
+    /// A column with room for the names of these nodes too.
+    #[must_use]
+    pub fn fitting(self, nodes: impl IntoIterator<Item = NodeId>) -> Column {
+        let names = nodes.into_iter().filter_map(NodeId::name);
+        let widths = names.map(|name| name.len().min(Column::WIDEST));
+        Column(widths.fold(self.0, usize::max))
+    }
+}
+
 /// Selection of events.
 #[derive(Clone, Debug)]
 pub struct TraceFilter {
@@ -41,8 +64,10 @@ pub struct TraceFilter {
     pub targets: Targets,
     /// Only events of this part of the run.
     pub range: TimeRange,
-    /// Only events of this node, and those that affect all nodes.
-    pub node: Option<String>,
+    /// Only events of these nodes, and those that affect all nodes.
+    pub nodes: Option<Vec<NodeId>>,
+    /// Width of the column of nodes. It grows with the longest name so far.
+    pub column: Column,
     /// Only events about this key, and those that affect all nodes: requests for the key and all that their clients do until
     /// the response, messages that name it, and flushes of its writes. Crashes, restarts and changes of role stay too.
     pub key: Option<String>,
@@ -77,7 +102,8 @@ impl TraceFilter {
         TraceFilter {
             targets,
             range: TimeRange::default(),
-            node: None,
+            nodes: None,
+            column: Column::default(),
             key: None,
             shows_steps: false,
         }
@@ -159,6 +185,7 @@ pub struct Entry {
     pub(super) at: Option<Time>,
     /// Node; none for events that affect all.
     pub node: Option<NodeId>,
+    column: Column,
     /// Text.
     pub message: String,
     /// Operation that begins or ends.
@@ -172,7 +199,7 @@ pub struct Entry {
 impl fmt::Display for Entry {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (at, node) = (text_of(self.at), text_of(self.node));
-        write!(f, "{at:>12}  {node:<4} {}", self.message)
+        write!(f, "{at:>12}  {node:<0$} {1}", self.column.0, self.message)
     }
 }
 
@@ -356,6 +383,7 @@ impl Selection {
     /// Takes in an observation, and returns its line if the trace has one.
     fn entry(&mut self, observation: &Observation<'_>) -> Option<Entry> {
         let (node, what) = (observation.node, &observation.what);
+        self.filter.column = self.filter.column.fitting(node);
         let targets = &self.filter.targets;
         let is_selected = target_and_level(what)
             .is_none_or(|(target, level)| targets.would_enable(target, &level));
@@ -367,9 +395,9 @@ impl Selection {
         let source = self.source.take();
         if let Some(node) = node {
             let is_other_key = |key: &mut KeyFilter| !key.accepts(node, what, &message);
-            let is_elsewhere = |name: &String| *name != node.to_string();
+            let is_elsewhere = |nodes: &Vec<NodeId>| !nodes.contains(&node);
             if self.of_key.as_mut().is_some_and(is_other_key)
-                || self.filter.node.as_ref().is_some_and(is_elsewhere)
+                || self.filter.nodes.as_ref().is_some_and(is_elsewhere)
             {
                 return None;
             }
@@ -384,6 +412,7 @@ impl Selection {
         Some(Entry {
             at,
             node,
+            column: self.filter.column,
             message,
             operation: match what {
                 Observed::Invocation(op, _) | Observed::Completion(op, _) => Some(*op),

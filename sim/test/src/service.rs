@@ -277,10 +277,10 @@ impl Service for Planned {
 
     fn custom_guarantees(options: &Options) -> Vec<CustomGuarantee<Async<Planned>>> {
         let classes = Planned::classes(options);
-        calls::custom(
-            options,
-            &Vec::from_iter(netsplit_async::first_letter(&classes)),
-        )
+        let asked = netsplit_async::first_letter(&classes);
+        calls::custom(options, move |server| {
+            asked.is_none_or(|letter| letter == server.letter())
+        })
     }
 
     fn final_reads_delay(options: &Options) -> Option<Span> {

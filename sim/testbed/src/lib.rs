@@ -25,6 +25,7 @@ pub mod quality;
 pub mod random;
 pub mod run;
 pub mod scenario;
+mod services;
 mod setup;
 pub mod world;
 

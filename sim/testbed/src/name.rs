@@ -27,6 +27,8 @@ pub struct Class {
     pub letter: char,
     /// Numbers of servers that it can have.
     pub number: RangeInclusive<u32>,
+    /// Its servers, if they have names of their own.
+    pub named: Vec<NodeId>,
     /// What operators can do to its servers.
     pub operable: Operable,
 }
@@ -50,6 +52,7 @@ impl Class {
             name: class.name.into(),
             letter: class.letter,
             number: class.number.clone(),
+            named: Vec::new(),
             operable: Operable::default(),
         };
         classes.iter().map(owned).collect()
@@ -57,7 +60,7 @@ impl Class {
 
     /// Names of so many servers.
     pub(crate) fn names(&self, number: u32) -> impl Iterator<Item = NodeId> + use<> {
-        let letter = self.letter;
-        (1..=number).map(move |number| NodeId::new(letter, number))
+        let (letter, mut named) = (self.letter, self.named.clone().into_iter());
+        (1..=number).map(move |number| named.next().unwrap_or_else(|| NodeId::new(letter, number)))
     }
 }

@@ -51,7 +51,7 @@ pub(super) struct ReplayArgs {
     /// Show every step up to this instant: 3.5s.
     #[arg(long)]
     until: Option<Span>,
-    /// Show every step at this node, and what affects all: n3.
+    /// Show every step at this node or service, and what affects all: n3.
     #[arg(long)]
     node: Option<String>,
     /// Show every step about this key, and all faults, restarts and changes of role: k7.
@@ -226,11 +226,13 @@ impl Testbed<'_> {
                 ));
             }
             (None, Some(wanted), _) => {
-                let (range, node, key) = (args.range(), args.node.clone(), args.key.clone());
+                let (range, key) = (args.range(), args.key.clone());
+                let nodes = args.node.as_ref().map(|name| nodes_named(scenario, name));
                 print_trace(
                     TraceFilter {
                         range,
-                        node,
+                        nodes: nodes.transpose()?,
+                        column: wanted.column.fitting(scenario.nodes()),
                         key,
                         shows_steps: explain.source,
                         ..wanted
@@ -327,7 +329,7 @@ fn check_filters(scenario: &dyn Runnable, args: &ReplayArgs) -> Result<(), Repor
         ));
     }
     if let Some(node) = &args.node {
-        node_named(scenario, node)?;
+        nodes_named(scenario, node)?;
     }
     if let Some(key) = &args.key
         && key
@@ -342,12 +344,24 @@ fn check_filters(scenario: &dyn Runnable, args: &ReplayArgs) -> Result<(), Repor
     Ok(())
 }
 
-fn node_named(scenario: &dyn Runnable, name: &str) -> Result<NodeId, Report> {
-    let nodes = scenario.nodes();
-    let found = nodes.iter().find(|it| it.to_string() == name);
-    found.copied().ok_or_else(|| {
-        let names = Vec::from_iter(nodes.iter().map(ToString::to_string));
-        let help = format!("they are {}", names.join(", "));
+/// A node, or the replicas of a service.
+fn nodes_named(scenario: &dyn Runnable, name: &str) -> Result<Vec<NodeId>, Report> {
+    scenario.nodes_called(name).ok_or_else(|| {
+        let help = format!("they are {}", listed(&scenario.nodes()));
         miette::miette!(help = help, "there is no `{name}` in this scenario")
     })
+}
+
+fn node_named(scenario: &dyn Runnable, name: &str) -> Result<NodeId, Report> {
+    match &nodes_named(scenario, name)?[..] {
+        [node] => Ok(*node),
+        replicas => Err(miette::miette!(
+            help = format!("name one of them: {}", listed(replicas)),
+            "`{name}` has several replicas"
+        )),
+    }
+}
+
+fn listed(nodes: &[NodeId]) -> String {
+    Vec::from_iter(nodes.iter().map(NodeId::to_string)).join(", ")
 }

@@ -313,9 +313,9 @@ impl Received<'_> {
 /// The server and the port that `host:port` names.
 pub(super) fn locate(authority: &str, io: &Io<'_>) -> Option<Peer> {
     let (host, port) = authority.rsplit_once(':').unwrap_or((authority, "80"));
-    let (name, address) = (host.parse().ok(), host.parse::<Ipv4Addr>().ok());
+    let address = host.parse::<Ipv4Addr>().ok();
     let mut servers = io.nodes.values().filter(|node| !node.id.is_client());
-    let server = servers.find(|node| Some(node.id) == name || Some(node.address) == address)?;
+    let server = servers.find(|node| node.id.is_called(host) || Some(node.address) == address)?;
     Some((server.id, port.parse().ok()?))
 }
 

@@ -6,12 +6,12 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use netsplit::NodeId;
 use netsplit_testbed::Source;
+use netsplit_testbed::scenario::ScenarioError;
 use netsplit_testbed::scenario::document::Document;
-use netsplit_testbed::scenario::{ScenarioError, Vocabulary};
 use toml::{Table, Value};
 
+use super::service_names::Naming;
 use super::vocabulary::class_name;
 use crate::compose::Project;
 use crate::container::Files;
@@ -28,7 +28,8 @@ const SURVIVES: [&str; 5] = ["partition", "partition_one_way", "clog", "pause", 
 pub(crate) struct Composed {
     pub(crate) project: Project,
     /// The service of each node of a class, in order. That of a replica has its own names.
-    classes: BTreeMap<String, Vec<Service>>,
+    pub(super) classes: BTreeMap<String, Vec<Service>>,
+    pub(super) naming: Naming,
     /// The number of seeds that run all its test commands.
     seeds: usize,
 }
@@ -101,31 +102,11 @@ impl Composed {
             Composed {
                 project,
                 classes,
+                naming: Naming::default(),
                 seeds,
             },
             testing,
         ))
-    }
-
-    /// The service of each node.
-    pub(crate) fn services(&self, names: &Vocabulary) -> BTreeMap<NodeId, Service> {
-        let of_class = |class: &netsplit_testbed::scenario::Class| {
-            let mut services = self.classes.get(&*class.name).cloned().unwrap_or_default();
-            let ids = Vec::from_iter(
-                (1..=services.len() as u32).map(|number| NodeId::new(class.letter, number)),
-            );
-            // A service that is named like a node of its class is that node.
-            for (place, id) in ids.iter().enumerate() {
-                if let Some(own) = services
-                    .iter()
-                    .position(|service| service.name == id.to_string())
-                {
-                    services.swap(place, own);
-                }
-            }
-            ids.into_iter().zip(services)
-        };
-        names.servers.iter().flat_map(of_class).collect()
     }
 
     fn add_to(&self, document: &mut Document, source: &Source) -> Result<(), ScenarioError> {
@@ -154,10 +135,12 @@ impl Composed {
                 .all(|key| class.get(key).is_none())
             {
                 let known = crate::text::joined(self.classes.keys(), ", ");
+                let services = self.project.services.iter().map(|service| &service.name);
+                let services = crate::text::joined(services, ", ");
                 return Err(invalid(
                     source,
                     &["nodes", name],
-                    format!("the classes of the compose file are named after its images: {known}"),
+                    format!("name a service ({services}), or the class of an image ({known})"),
                 ));
             }
             set_default(document, &["nodes", name], 1);
@@ -200,7 +183,8 @@ pub(super) fn complete(
         let project = Project::read(&shown_path(&folder.join(path)), |why| {
             invalid(source, &["compose"], why)
         })?;
-        let found = Composed::new(project)?;
+        let mut found = Composed::new(project)?;
+        found.0.split_classes(&mut document, &mut found.1);
         found.0.add_to(&mut document, source)?;
         (composed, testing) = (Some(found.0), found.1);
     }
@@ -255,94 +239,4 @@ pub(super) fn complete(
 fn shown_path(path: &Path) -> PathBuf {
     let here = std::env::current_dir().unwrap_or_default();
     path.strip_prefix(here).unwrap_or(path).to_owned()
-}
-
-/// Keys of a fault whose words name no node.
-const NO_TARGETS: [&str; 8] = [
-    "after", "by", "command", "do", "files", "id", "message", "send",
-];
-
-/// The scenario [with the names of nodes](with_node_names) if a service is named like a node, and otherwise as it is. Files that are made from it name nodes.
-pub(super) fn with_unambiguous_names(
-    source: &Source,
-    services: &BTreeMap<NodeId, Service>,
-) -> Source {
-    match services
-        .values()
-        .any(|service| service.name.parse::<NodeId>().is_ok())
-    {
-        true => with_node_names(source, services),
-        false => source.clone(),
-    }
-}
-
-/// The scenario with the nodes of each service in place of its name, where faults and steps have that. In a shrunk or generated file,
-/// which has an `origin`, the name of a node is that node.
-pub(super) fn with_node_names(source: &Source, services: &BTreeMap<NodeId, Service>) -> Source {
-    let (mut services, is_derived) = (
-        services.clone(),
-        place(source, &["options", "origin"]).is_some(),
-    );
-    let nodes = Vec::from_iter(services.keys().map(NodeId::to_string));
-    services.retain(|_, service| !(is_derived && nodes.contains(&service.name)));
-    let services = &services;
-    fn replace(value: &mut Value, services: &BTreeMap<NodeId, Service>) {
-        match value {
-            Value::String(text) => {
-                let nodes = |word: &str| {
-                    let ids = services
-                        .iter()
-                        .filter(|(_, service)| service.name == word)
-                        .map(|(id, _)| id);
-                    Some(crate::text::joined(ids, " "))
-                        .filter(|ids| !ids.is_empty())
-                        .unwrap_or_else(|| word.to_owned())
-                };
-                *text = crate::text::joined(text.split(' ').map(nodes), " ");
-            }
-            Value::Array(items) => items.iter_mut().for_each(|item| replace(item, services)),
-            Value::Table(table) => {
-                // A single word under `partition` is a shape, such as `one`.
-                let targets = table.iter_mut().filter(|(key, value)| {
-                    let is_shape = *key == "partition" && value.is_str();
-                    !is_shape && !NO_TARGETS.contains(&key.as_str())
-                });
-                targets.for_each(|(_, inner)| replace(inner, services));
-            }
-            _ => {}
-        }
-    }
-    let text = Document::rewrite(source, |document| {
-        document
-            .0
-            .get_mut("fault")
-            .into_iter()
-            .for_each(|faults| replace(faults, services))
-    });
-    Source::new(source.path.clone(), text)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn service_with_the_name_of_a_shape_replaces_only_targets() {
-        let service = Service {
-            name: "one".to_owned(),
-            ..Service::default()
-        };
-        let services = BTreeMap::from([(NodeId::new('n', 1), service)]);
-        let faults = |target: &str| {
-            let text = format!(
-                "fault = [{{ partition = 'one' }}, {{ partition = ['{target}', 'others'] }}, {{ exec = {{ on = '{target}', command = 'one' }} }}]"
-            );
-            Source::new("file.toml", text)
-        };
-        let read = |source: &Source| Document::read(source).expect("it is TOML").0;
-        assert_eq!(
-            read(&with_node_names(&faults("one"), &services)),
-            read(&faults("n1"))
-        );
-    }
 }

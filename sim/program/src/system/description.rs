@@ -14,6 +14,7 @@ use toml::Spanned;
 use super::completion::{self, Composed};
 use super::installation::Installation;
 use super::options::{Class, Options};
+use super::service_names::is_asked;
 use crate::clients::driver::Drivers;
 use crate::clients::table::{Chosen, Table};
 use crate::container::service::Service;
@@ -64,16 +65,22 @@ fn asked_servers(
     let (asks, classes) = (options.client.asks.names(), &options.nodes);
     let has_choice =
         classes.values().filter(|class| !class.is_driver).count() > 1 && !options.is_autonomous();
-    if asks.iter().any(|it| !classes.contains_key(*it)) || has_choice && asks.is_empty() {
-        let names = crate::text::joined(classes.keys(), ", ");
+    let services = Vec::from_iter(nodes.keys().filter_map(|id| id.name()));
+    let is_known = |name: &&str| classes.contains_key(*name) || services.contains(name);
+    if !asks.iter().all(is_known) || has_choice && asks.is_empty() {
+        let (what, names) = match services.is_empty() {
+            true => ("class", crate::text::joined(classes.keys(), ", ")),
+            false => ("service", services.join(", ")),
+        };
         let help = format!(
-            "set it to the class whose servers the clients ask, or to a list of several: {names}"
+            "set it to the {what} whose servers the clients ask, or to a list of several: {names}"
         );
         return Err(invalid(source, &["client", "asks"], help));
     }
     let servers = nodes.values().filter(|node| !node.id.is_client());
     let asked = servers.filter(|node| {
-        asks.is_empty() && !classes[&*node.class].is_driver || asks.contains(&&*node.class)
+        asks.is_empty() && !classes[&*node.class].is_driver
+            || is_asked(options, node.id, &node.class)
     });
     Ok(asked.map(|node| node.id).collect())
 }
@@ -96,7 +103,7 @@ impl Description {
     ) -> Result<Description, ScenarioError> {
         let services = composed
             .as_ref()
-            .map(|composed| composed.services(&vocabulary))
+            .map(Composed::services)
             .unwrap_or_default();
         let nodes = super::network::nodes(setup, &vocabulary, composed.as_ref(), &services)?;
         let (asked, is_driven) = (asked_servers(source, &options, &nodes)?, drivers.is_some());
@@ -171,16 +178,7 @@ impl Description {
                 .iter()
                 .any(|(id, other)| *id != node && other.hostname.as_ref() == Some(*name))
         };
-        // The name of the node may be that of another service.
-        let of_service = self
-            .services
-            .get(&node)
-            .filter(|_| self.is_name_of_service(&node.to_string()));
-        let of_service = of_service
-            .filter(|service| service.replicas == 1)
-            .map(|service| &service.name);
         own.filter(|name| !is_shared(name))
-            .or(of_service)
             .cloned()
             .unwrap_or_else(|| node.to_string())
     }
@@ -290,14 +288,17 @@ impl Description {
         let mut words = step.get_ref().split_whitespace();
         let name = words.next().unwrap_or_default();
         // A role or a word such as `any` stands for one server here, and for all if it can name several.
-        let servers = |word: &str| match word.parse::<NodeId>() {
-            Ok(id) if self.nodes.contains_key(&id) => vec![id],
-            _ if word == "any"
-                || word == "that_node"
-                || self.vocabulary.roles.iter().any(|it| it == word) =>
-            {
-                self.asked[..1].to_vec()
-            }
+        let is_one = |word: &str| {
+            ["any", "that_node"].contains(&word)
+                || self.vocabulary.roles.iter().any(|it| it == word)
+        };
+        let (services, all) = (&self.vocabulary.services, self.nodes.keys());
+        let all = Vec::from_iter(all.copied());
+        let replica = |word: &str| services.nodes_called(word.strip_prefix("any_")?, &all);
+        let servers = |word: &str| match (services.nodes_called(word, &all), replica(word)) {
+            (Some(nodes), _) => nodes,
+            (_, Some(replicas)) => replicas[..1].to_vec(),
+            _ if is_one(word.trim_start_matches('@')) => self.asked[..1].to_vec(),
             _ => self.servers.keys().copied().collect(),
         };
         let named = Vec::from_iter(words.flat_map(servers));

@@ -5,12 +5,12 @@
 //! | `options`, `vocabulary`, `description`, `installation` | what a scenario says, and its checks |
 //! | `base`, `completion` | the key `extends`; the keys that a compose file, an image or test commands imply |
 //! | `inputs` | the variables and mounted files on which a run depends |
-//! | `network` | the addresses and names of nodes |
+//! | `network`, `service_names` | the addresses and names of nodes |
 //! | `workload` | the workload and its checkers |
 //! | `evidence`, `trial`, `setup`, `calm` | whether the requests do what their names say, and the system starts and is set up in time |
 //! | `claims` | the evidence for servers, checks on logs and test commands |
 //! | `shared`, `composing` | what the processes of a run share; its test commands and assertions |
-//! | `mode`, `scenario`, `sweep`, `any_mode` | the mode; reading, running and generating its scenarios |
+//! | `mode`, `scenario`, `sweep`, `survey`, `any_mode` | the mode; reading, running and generating its scenarios |
 
 mod any_mode;
 mod base;
@@ -28,8 +28,10 @@ mod opaque;
 pub(crate) mod options;
 mod scenario;
 mod schema;
+mod service_names;
 mod setup;
 pub(crate) mod shared;
+mod survey;
 mod sweep;
 mod trial;
 mod vocabulary;

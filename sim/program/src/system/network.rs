@@ -126,7 +126,8 @@ impl Run {
                     .chain(&service.names)
                     .cloned()
                     .chain(
-                        Some(node.id.to_string())
+                        NodeId::from_code(node.id.code())
+                            .map(|id| id.to_string())
                             .filter(|name| !self.system.is_name_of_service(name)),
                     )
                     .collect(),

@@ -48,7 +48,7 @@ pub(crate) struct Options {
     pub(crate) compose: String,
     /// The model of `check` for the history that guests write to `$NETSPLIT_HISTORY`. Default: the one that its operations fit.
     pub(crate) history: String,
-    /// The classes of servers, by name; required without `compose`.
+    /// The classes of servers, by name; required without `compose`. With it, the name of a service describes that service.
     pub(crate) nodes: BTreeMap<String, Class>,
     /// Commands that the first client runs when all servers are ready, before any operation. One that fails is repeated.
     pub(crate) setup: Vec<Words>,
@@ -172,7 +172,7 @@ pub(crate) enum TimesFrom {
 pub(crate) struct Client {
     /// What to install if the program of the clients, or that of a command, is missing.
     pub(crate) package: String,
-    /// The class or classes whose servers are asked, if there are several.
+    /// The classes, or the services of a compose file, whose servers are asked. Required if there are several classes.
     pub(crate) asks: Words,
     /// Time after which the outcome of an operation is unknown.
     pub(crate) timeout: Span,
@@ -189,6 +189,8 @@ pub(crate) struct Client {
 pub(crate) struct Origin {
     /// The folder in which relative paths begin. Its own path begins at the file.
     pub(crate) folder: String,
+    /// `services`, if a name such as `s3` means the service of the compose file that has it, and not the third server of a class.
+    pub(crate) names: String,
 }
 
 impl Class {

@@ -1,10 +1,10 @@
 //! A scenario whose system has been described, and the sessions of its runs.
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::hash::BuildHasher;
 use std::rc::Rc;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use netsplit::sorted::SharedSort;
 use netsplit::{OpKind, Span, Violation, counterexample};
@@ -12,7 +12,7 @@ use netsplit_testbed::Source;
 use netsplit_testbed::performance::Performance;
 use netsplit_testbed::run::{Measures, Run, RunOptions, Runnable, Session};
 use netsplit_testbed::scenario::document::Document;
-use netsplit_testbed::scenario::{Name, Scenario, ScenarioError, Setup};
+use netsplit_testbed::scenario::{Name, Scenario, ScenarioError, Setup, Vocabulary};
 use netsplit_testbed::world::director::Orders;
 use netsplit_testbed::world::{RECOVERS, RunResult};
 use netsplit_workloads::calls::Choice;
@@ -29,7 +29,6 @@ use super::shared::Aim;
 use super::{base, claims, inputs, setup, shared, trial, vocabulary, workload};
 use crate::clients::driver::Drivers;
 use crate::file::{self, invalid};
-use crate::harness::assertions::EVENT_PREFIX;
 use crate::host::client::Client;
 use crate::identity::Identity;
 use crate::supervised;
@@ -135,16 +134,16 @@ impl SystemScenario {
         source: &Source,
         drivers: Option<Drivers>,
     ) -> Result<SystemScenario, ScenarioError> {
-        let Some((whole, composed)) = completion::complete(source)? else {
+        let Some((whole, mut composed)) = completion::complete(source)? else {
             return SystemScenario::read_complete((source, source), None, drivers);
         };
         let (options, mut whole) = (
             options_of(&whole).map_err(|error| base::locate(error, &whole, source))?,
             whole,
         );
-        if let Some(composed) = &composed {
-            whole =
-                completion::with_node_names(&whole, &composed.services(&vocabulary::of(&options)));
+        if let Some(composed) = &mut composed {
+            composed.name_nodes(&options)?;
+            whole = composed.with_asked_nodes(whole, &options);
         }
         let locate = |error: ScenarioError| match error.is_in(&whole) {
             true => base::locate(error, &whole, source),
@@ -165,6 +164,7 @@ impl SystemScenario {
     ) -> Result<SystemScenario, ScenarioError> {
         let (file, options) = (netsplit_format::file::read(source)?.0, options_of(source)?);
         let mut names = vocabulary::of(&options);
+        composed.iter().for_each(|it| it.add_names(&mut names));
         names.events.extend(
             vocabulary::named_assertions(source)
                 .into_iter()
@@ -239,22 +239,13 @@ impl SystemScenario {
         &self.scenario
     }
 
-    /// The events of the assertions that a run without faults reports.
-    pub(super) fn assertion_events(self) -> Vec<Name> {
-        static KNOWN: Mutex<BTreeMap<String, Vec<Name>>> = Mutex::new(BTreeMap::new());
-        let known = &mut *KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
-        let events = known
-            .entry(self.scenario.source.text.clone())
-            .or_insert_with(|| {
-                let mut calm = self;
-                calm.scenario.setup.faults.clear();
-                let properties = calm.runnable().run_unconfirmed(0).tested.properties;
-                properties
-                    .occasional()
-                    .map(|message| format!("{EVENT_PREFIX}{message}").into())
-                    .collect()
-            });
-        events.clone()
+    pub(super) fn vocabulary(&self) -> &Vocabulary {
+        &self.system.vocabulary
+    }
+
+    pub(super) fn without_faults(mut self) -> SystemScenario {
+        self.scenario.setup.faults.clear();
+        self
     }
 
     /// Runs it as a trial, and judges the evidence and the violations. The error says what has kept it from a result.
@@ -308,11 +299,10 @@ fn pin(setup: &mut Setup, system: &Description, (source, written): (&Source, &So
             &system.options.identity,
             &identity,
         ));
-        let pinned = file::with_texts(
-            &completion::with_unambiguous_names(written, &system.services),
-            "origin",
-            &[("folder", &system.folder.to_string_lossy())],
-        );
+        let folder = system.folder.to_string_lossy();
+        let origin = [("folder", &*folder)].into_iter();
+        let origin = Vec::from_iter(origin.chain(system.mark_of_names()));
+        let pinned = file::with_texts(written, "origin", &origin);
         setup.source = inputs::pinned(
             file::with_texts(&pinned, "identity", &identity.parts()),
             &identity.inputs,
@@ -339,10 +329,7 @@ fn describe(system: &Description, identity: &Identity) -> String {
         .nodes
         .values()
         .map(|class| printable(&class.image, 400));
-    let services = system
-        .services
-        .iter()
-        .map(|(id, service)| printable(format!("{} as {id}", service.name), 400));
+    let services = system.services.keys().map(ToString::to_string);
     let paths = BTreeSet::from_iter(
         paths
             .chain(images)

@@ -1,16 +1,19 @@
 //! Scenarios from seeds: the system of a file, under random faults of the kinds that it should survive.
 
+use std::sync::Arc;
+
 use netsplit_histories::InputLimit;
 use netsplit_testbed::Source;
 use netsplit_testbed::generate::{Overrides, ScenarioGenerator, survivable};
 use netsplit_testbed::scenario::document::{Document, merge};
-use netsplit_testbed::scenario::{ModeInfo, ScenarioError};
+use netsplit_testbed::scenario::{ModeInfo, ScenarioError, Setup};
 use netsplit_workloads::calls::Choice;
 use toml::{Table, Value};
 
 use super::any_mode::Systems;
 use super::mode::System;
 use super::scenario::SystemScenario;
+use super::survey::Survey;
 use super::{opaque, vocabulary};
 
 /// Names that `survives` can have.
@@ -30,14 +33,22 @@ pub(super) fn generator(
     if let Some(why) = &setup.missing {
         return Err(ScenarioError::new(&setup.source, None, why));
     }
-    let mut names = vocabulary::of(options);
+    let (mut names, own) = (vocabulary::of(options), original.vocabulary());
+    (names.servers, names.services) = (own.servers.clone(), own.services.clone());
+    let is_application = !names.services.is_empty() && setup.servers.len() > 1;
+    let survey = match original.has_composer() || is_application {
+        true => Survey::of(&setup.source.text, || {
+            SystemScenario::read(&source, systems)
+        })?,
+        false => Arc::default(),
+    };
     if original.has_composer() {
-        names
-            .events
-            .extend(SystemScenario::read(&source, systems)?.assertion_events());
+        names.events.extend(survey.events.iter().cloned());
     }
+    let setup = &without_jobs(setup, &survey);
     let mode = names.apply(ModeInfo::of::<System>());
-    let mut generator = ScenarioGenerator::of_file(mode, setup, &options.survives.names(), seed)?;
+    let mut generator = ScenarioGenerator::of_file(mode, setup, &options.survives.names(), seed)?
+        .along_links(&survey.links);
     // A test with its own clients measures the pace itself.
     if systems.drivers.is_none() {
         let accepts_padding = opaque::accepts_padding(&original);
@@ -60,6 +71,18 @@ pub(super) fn generator(
     Ok(generator
         .with_one_losing_power(options.one_loses_power)
         .with_leases(lease))
+}
+
+/// The scenario as its faults see it. A job has ended before they begin, and they spare a driver anyway.
+fn without_jobs(setup: &Setup, survey: &Survey) -> Setup {
+    let (mut setup, struck) = (setup.clone(), setup.servers.len() - setup.drivers);
+    if !(setup.servers[..struck].iter()).all(|id| survey.jobs.contains(id)) {
+        let jobs = setup
+            .servers
+            .extract_if(..struck, |id| survey.jobs.contains(id));
+        jobs.for_each(drop);
+    }
+    setup
 }
 
 /// The bugs of the file that these lines of options name.

@@ -1,6 +1,7 @@
 //! The names that a scenario defines: its classes, roles, events and commands.
 
 use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
 
 use netsplit_format::words::SIGNALS;
 use netsplit_testbed::Source;
@@ -12,12 +13,15 @@ use toml::Value;
 
 use super::mode::OWN_EVENTS;
 use super::options::{self, Options};
+use super::service_names::is_name_of_service;
 use crate::harness::assertions::EVENT_PREFIX;
 use crate::values::Words;
 
 /// The most servers of a class: the last byte of an address is the number.
 const MOST_SERVERS: u32 = 250;
 const MOST_CLASSES: usize = 16;
+/// In a system with more classes, those of a compose file have these characters for letters. Their nodes are printed by name.
+const FURTHER_LETTERS: RangeInclusive<char> = '!'..='`';
 /// A history has a byte for the kind of an operation.
 const MOST_COMMANDS: usize = 200;
 
@@ -88,23 +92,29 @@ pub(super) fn check(options: &Options) -> Result<(), (Vec<&str>, String)> {
         }
         _ => None,
     };
-    if !(1..=MOST_CLASSES).contains(&options.nodes.len()) {
+    let further = without_letters(options).len();
+    if further > FURTHER_LETTERS.count() {
+        let most = FURTHER_LETTERS.count();
+        let help = format!("a compose file can have {most} different images");
+        return Err((vec!["compose"], help));
+    }
+    if options.nodes.is_empty() || options.nodes.len() - further > MOST_CLASSES {
         let help = format!(
             "describe 1 to {MOST_CLASSES} classes of servers, each in a table such as [options.nodes.server] with its `command`"
         );
         return Err((vec!["nodes"], help));
     }
     for (name, class) in &options.nodes {
-        if let Some(help) = wrong_target(name) {
+        let may_be_service =
+            !options.compose.is_empty() && class.image.is_empty() && is_name_of_service(name);
+        if let Some(help) = wrong_target(name).filter(|_| !may_be_service) {
             return Err((vec!["nodes", name], help));
         }
         check_class(options, name, class)
             .map_err(|(key, help)| (vec!["nodes", name, key], help))?;
         for role in class.roles.keys() {
             let taken = || {
-                options
-                    .nodes
-                    .contains_key(role)
+                (options.compose.is_empty() && options.nodes.contains_key(role))
                     .then(|| "a class has this name: choose another".to_owned())
             };
             if let Some(help) = wrong_target(role).or_else(taken) {
@@ -204,6 +214,18 @@ fn check_class(
     }
 }
 
+/// The classes that get [`FURTHER_LETTERS`].
+fn without_letters(options: &Options) -> Vec<&str> {
+    let is_composed = |class: &options::Class| {
+        let is_described = !class.image.is_empty() || !class.tests.is_empty();
+        !options.compose.is_empty() && !is_described && class.command == Words::default()
+    };
+    let are_many = options.nodes.len() > MOST_CLASSES;
+    let classes = options.nodes.iter();
+    let chosen = classes.filter(|(_, class)| are_many && is_composed(class) && !class.is_driver);
+    chosen.map(|(name, _)| &**name).collect()
+}
+
 /// The vocabulary of options that [`check`] accepts.
 pub(super) fn of(options: &Options) -> Vocabulary {
     let classes = options.nodes.values();
@@ -214,16 +236,21 @@ pub(super) fn of(options: &Options) -> Vocabulary {
         events.extend((!events.contains(&event)).then_some(event));
     }
     let mut vocabulary = Vocabulary::default();
+    let further = without_letters(options);
     let named = |is_driver| {
         Vec::from_iter(
             options
                 .nodes
                 .iter()
                 .filter(|(_, class)| class.is_driver == is_driver)
-                .map(|(name, _)| &**name),
+                .map(|(name, _)| &**name)
+                .filter(|name| !further.contains(name)),
         )
     };
-    vocabulary.servers = lettered(&named(false), &named(true));
+    let unlettered = further.iter().zip(FURTHER_LETTERS);
+    vocabulary.servers = (unlettered.map(|(name, letter)| class(name, letter)))
+        .chain(lettered(&named(false), &named(true)))
+        .collect();
     let owned = |words: &Words| Vec::from_iter(words.names().into_iter().map(str::to_owned));
     for lettered in &mut vocabulary.servers {
         let class = &options.nodes[&*lettered.name];
@@ -248,15 +275,19 @@ pub(super) fn of(options: &Options) -> Vocabulary {
     vocabulary
 }
 
-/// Gives a single class the letter `n`, and each of several the first letter of its name that is free. Those of `drivers` come last, in
-/// the list and in the alphabet.
-fn lettered(names: &[&str], drivers: &[&str]) -> Vec<Class> {
-    let class = |name: &str, letter| Class {
+fn class(name: &str, letter: char) -> Class {
+    Class {
         name: name.to_owned().into(),
         letter,
         number: 1..=MOST_SERVERS,
+        named: Vec::new(),
         operable: Operable::default(),
-    };
+    }
+}
+
+/// Gives a single class the letter `n`, and each of several the first letter of its name that is free. Those of `drivers` come last, in
+/// the list and in the alphabet.
+fn lettered(names: &[&str], drivers: &[&str]) -> Vec<Class> {
     let (mut classes, first_driver) = (
         Vec::<Class>::new(),
         char::from(b'z' + 1 - drivers.len() as u8),

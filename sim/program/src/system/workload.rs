@@ -1,6 +1,6 @@
 //! The workload of a system of real servers.
 
-use netsplit::{Config, CustomGuarantee, OpArgs, kv};
+use netsplit::{Config, CustomGuarantee, NodeId, OpArgs, kv};
 use netsplit_testbed::random::{Key, Purpose, Stream};
 use netsplit_testbed::run::export::Exported;
 use netsplit_workloads::Limits;
@@ -8,7 +8,7 @@ use netsplit_workloads::calls::{self, Call, Calls, Choice, GUARANTEES, Request, 
 
 use super::mode::System;
 use super::options::Options;
-use super::vocabulary;
+use super::{service_names, vocabulary};
 use crate::clients::promised_model;
 use crate::values::Words;
 
@@ -69,12 +69,15 @@ impl Options {
 
 /// The guarantees without a checker of their own. Their final reads go to the servers that clients ask.
 pub(super) fn custom_guarantees(config: &Config<System>) -> Vec<CustomGuarantee<System>> {
-    let (classes, asks) = (
-        vocabulary::of(&config.options).servers,
-        config.options.client.asks.names(),
-    );
-    let asked = classes.iter().filter(|it| asks.contains(&&*it.name));
-    calls::custom(&config.options, &Vec::from_iter(asked.map(|it| it.letter)))
+    let (options, classes) = (&config.options, vocabulary::of(&config.options).servers);
+    let is_asked = |server: &NodeId| {
+        let mut own = classes.iter().filter(|it| it.letter == server.letter());
+        own.any(|class| service_names::is_asked(options, *server, &class.name))
+    };
+    let asked = Vec::from_iter(config.servers.iter().copied().filter(is_asked));
+    calls::custom(options, move |server| {
+        asked.is_empty() || asked.contains(&server)
+    })
 }
 
 /// An operation as `netsplit check` reads it.

@@ -95,7 +95,7 @@ fn reasons(
     let of_servers = path
         .iter()
         .map(|it| &steps.all[*it])
-        .filter(|it| !it.node.starts_with('c'));
+        .filter(|it| !it.is_at_client());
     let mut unseen = SortedSet::from_iter(of_servers.map(outline));
     let (mut seen, mut reasons) = (SortedSet::new(), Vec::new());
     for &index in past {
@@ -235,7 +235,7 @@ fn gist(text: &str) -> String {
 fn outline(step: &Step) -> (Option<char>, String, bool) {
     let input = (step.message.clone()).or_else(|| step.lines.first().map(|it| gist(&it.text)));
     (
-        step.node.chars().next(),
+        step.class,
         input.unwrap_or_default(),
         step.has(LineKind::Disk),
     )

@@ -4,7 +4,7 @@ use netsplit::sorted::SharedSort;
 use netsplit::{Span, Violation, ViolationKind};
 use netsplit_testbed::world::RECOVERS;
 
-use super::Steps;
+use super::{Step, Steps};
 
 /// Times are traced in whole microseconds.
 const TICK: Span = Span::micros(1);
@@ -38,7 +38,7 @@ impl Accused {
         let cited = evidence.operation_ids().filter(|_| !is_stuck);
         let mut operations = Vec::from_iter(cited.map(|id| u64::from(id.0)));
         operations.retain(|it| steps.operations.get(it).is_some_and(|it| it.invoked < end));
-        let is_server = |node: &str| !node.is_empty() && !node.starts_with('c');
+        let is_server = |step: &Step| !step.node.is_empty() && !step.is_at_client();
         let ended = operations
             .iter()
             .filter_map(|it| steps.operations[it].ended.as_ref());
@@ -58,11 +58,13 @@ impl Accused {
         });
         let any = steps.all[..end]
             .iter()
-            .rposition(|it| is_server(&it.node) && !it.lines.is_empty());
+            .rposition(|it| is_server(it) && !it.lines.is_empty());
         let (mut last_steps, is_named) = (Vec::<usize>::new(), !named.is_empty());
         for step in answers.into_iter().chain(named) {
             let node = &steps.all[step].node;
-            if is_server(node) && last_steps.iter().all(|it| steps.all[*it].node != *node) {
+            if is_server(&steps.all[step])
+                && last_steps.iter().all(|it| steps.all[*it].node != *node)
+            {
                 last_steps.push(step);
             }
         }
@@ -82,7 +84,7 @@ impl Accused {
 mod tests {
     use netsplit::Time;
 
-    use super::super::{Line, LineKind, Step};
+    use super::super::{Line, LineKind};
     use super::*;
 
     #[test]

@@ -13,6 +13,7 @@ use std::fmt::Write as _;
 use netsplit::{SortedMap, Time, Violation};
 
 pub use self::recorder::{record, with_sources};
+use crate::trace::Column;
 
 /// Longest line of a step, in characters.
 const WIDTH: usize = 170;
@@ -58,6 +59,9 @@ pub struct Step {
     pub at: Time,
     /// Empty for a fault.
     pub node: String,
+    /// The letter of the class of its node.
+    class: Option<char>,
+    column: Column,
     /// Its lines of the trace.
     pub lines: Vec<Line>,
     /// Indexes of the steps that have sent its message, or asked for its flush.
@@ -148,6 +152,10 @@ impl Step {
         self.lines.iter().any(|it| it.kind == kind)
     }
 
+    fn is_at_client(&self) -> bool {
+        self.class == Some('c')
+    }
+
     /// Whether it is only a timer or a heartbeat.
     pub fn is_idle(&self) -> bool {
         !self.is_busy
@@ -214,9 +222,10 @@ impl Step {
             .source()
             .map_or(String::new(), |it| format!("  [{it}]"));
         format!(
-            "{number:>7} {:>11}  {node:<4} {}{source}",
+            "{number:>7} {:>11}  {node:<width$} {}{source}",
             at.to_string(),
-            self.summary()
+            self.summary(),
+            width = self.column.0
         )
     }
 
@@ -230,10 +239,11 @@ impl Step {
                 .map_or(String::new(), |it| format!("  [{it}]"));
             let _ = writeln!(
                 text,
-                "{:>12}  {:<4} {}{source}",
+                "{:>12}  {:<width$} {}{source}",
                 self.at.to_string(),
                 self.node,
-                line.text
+                line.text,
+                width = self.column.0
             );
         }
         text

@@ -35,7 +35,11 @@ pub(super) fn record_as(
     probe: Probe,
     is_plain: bool,
 ) -> (Run, Steps) {
-    let (run, mut recorder) = trace::observe_repetition(Recorder::default(), || {
+    let recorder = Recorder {
+        column: trace::Column::default().fitting(scenario.nodes()),
+        ..Recorder::default()
+    };
+    let (run, mut recorder) = trace::observe_repetition(recorder, || {
         on_fresh_thread(|| {
             let mut options = RunOptions::on(Backend::Inline).measuring(Measures::Service);
             (options.probe, options.is_plain) = (Some(probe.clone()), is_plain);
@@ -53,6 +57,7 @@ type Change = (usize, Option<Range<u64>>);
 #[derive(Default)]
 struct Recorder {
     steps: Steps,
+    column: trace::Column,
     number: u64,
     now: Time,
     /// Place in the code of the next line.
@@ -256,6 +261,8 @@ impl Recorder {
             number: self.number,
             at: self.now,
             node: trace::text_of(node),
+            class: node.map(NodeId::letter),
+            column: self.column,
             previous,
             ..Step::default()
         });

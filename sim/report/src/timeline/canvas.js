@@ -281,7 +281,7 @@ function paintNames(painter, { place }) {
     const accused = charge.nodes.has(node);
     if (accused) painter.fill('violation', 0, y + 5, 3, BAR);
     painter.pen.font = `600 12px system-ui, sans-serif`;
-    painter.text(run.nodes[node], 12, y + 5 + BAR / 2 + 0.5, accused ? 'violation' : isClient(node) ? 'muted' : 'ink');
+    painter.text(painter.fit(run.nodes[node], GUTTER - 14), 12, y + 5 + BAR / 2 + 0.5, accused ? 'violation' : isClient(node) ? 'muted' : 'ink');
     painter.pen.font = SMALL;
   }
   if (place.others) painter.text('others', 12, place.others.y + 5 + BAR / 2, 'muted');

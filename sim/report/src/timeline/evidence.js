@@ -9,9 +9,9 @@ function accuse(number) {
   const { violation, line, isFirstCase } = evidenceLines[number];
   const ids = [...line.matchAll(/\B#(\d+)\b/g)].map((match) => Number(match[1]));
   charge.operations = new Set(ids.filter((id) => operationById.has(id)));
-  const named = run.nodes.map((_, node) => node).filter((node) => finder(run.nodes[node])(line));
+  const first = (node) => placeOfNode(node, line);
+  const named = run.nodes.map((_, node) => node).filter((node) => first(node) >= 0);
   // Where everybody is named, it begins with whom it is about.
-  const first = (node) => line.search(new RegExp(`\\b${run.nodes[node]}\\b`));
   named.sort((a, b) => first(a) - first(b));
   charge.named = named.length > run.nodes.length / 3 ? named.slice(0, 1) : named;
   const clients = [...charge.named.filter(isClient), ...[...charge.operations].map((id) => operationById.get(id).node)];

@@ -3,9 +3,14 @@
 const hidden = { nodes: new Set(), kinds: new Set() };
 let wanted = '';
 
+const asPattern = (text) => text.replace(/[.*+?^${}()|[\]\\]/g, '\\$&');
+
+/** Where a text names a node, or -1. `api` is not named by `api-gateway`. */
+const placeOfNode = (node, text) => text.search(new RegExp(`(?<![\\w-])${asPattern(run.nodes[node])}(?!\\w|-\\w)`));
+
 /** Whether a text has a word, in any case: a key, a node or a number such as `#17` as a whole word, anything else anywhere. */
 function finder(word) {
-  const escaped = word.replace(/[.*+?^${}()|[\]\\]/g, '\\$&');
+  const escaped = asPattern(word);
   const whole = /^[a-z]+\d+$/i.test(word) ? `\\b${escaped}\\b` : /^#\d+$/.test(word) ? `${escaped}\\b` : escaped;
   const pattern = new RegExp(whole, 'i');
   return (text) => pattern.test(text);
@@ -13,7 +18,7 @@ function finder(word) {
 
 /** The words of a search, each with the node that it names, or -1. */
 const termsOf = (search) => search.split(/\s+/).filter(Boolean)
-  .map((word) => ({ finds: finder(word), node: run.nodes.indexOf(word.toLowerCase()) }));
+  .map((word) => ({ finds: finder(word), node: run.nodes.findIndex((name) => name.toLowerCase() === word.toLowerCase()) }));
 
 /** Whether a text at a node has every term. The name of a node stands for all that happens there. */
 const hasTerms = (terms, node, text) => terms.every((term) => (term.node >= 0 && term.node === node) || term.finds(text));

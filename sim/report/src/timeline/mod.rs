@@ -208,6 +208,8 @@ struct Shown<'a> {
     tested: Vec<(String, String)>,
     summary: String,
     nodes: Vec<String>,
+    /// Number of the first nodes, which are no clients.
+    servers: usize,
     ended: u64,
     /// Time of the first difference from the other run.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -289,6 +291,7 @@ impl<'a> Shown<'a> {
             tested: tested::counts(&run.tested),
             summary: verdict::service(scenario, run).join("; "),
             nodes: names(scenario),
+            servers: scenario.nodes().iter().filter(|id| !id.is_client()).count(),
             ended: micros(run.ended),
             differs: None,
             shared_kinds: None,

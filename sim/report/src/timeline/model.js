@@ -5,8 +5,7 @@
 const run = JSON.parse(document.getElementById('run').textContent);
 
 const END = Math.max(run.ended, 1);
-const clients = run.nodes.map((name) => name.startsWith('c'));
-const isClient = (node) => clients[node];
+const isClient = (node) => node >= run.servers;
 
 /** Number of the leading things for which a condition holds, out of `count` in order. */
 function countWhile(count, holds) {

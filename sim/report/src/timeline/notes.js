@@ -2,7 +2,7 @@
 
 const ROW = 22;
 /** Letters of the longest name. */
-const NAME = Math.max(...run.nodes.map((name) => name.length));
+const NAME = Math.min(24, Math.max(...run.nodes.map((name) => name.length)));
 let listed = notes;
 
 const firstAfter = (at) => countWhile(listed.length, (one) => listed[one].at < at);

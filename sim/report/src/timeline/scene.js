@@ -6,7 +6,8 @@ const MOST = { arrows: 1200, traffic: 1200, operations: 800, states: 1500, notes
 /** The most messages that are looked at one by one for a picture, unless its columns are too narrow for the counts. */
 const MANY = 20000;
 
-const GUTTER = 64;
+/** The room for the names of nodes, in which that of a service may be cut. */
+const GUTTER = Math.min(200, Math.max(64, ...run.nodes.map((name) => 24 + 8 * name.length)));
 const AXIS = 24;
 const FAULT = 17;
 const BAR = 16;

@@ -54,6 +54,7 @@ pub use self::kind::{Facility, FaultKind};
 pub(crate) use self::kind::{Harm, Read, Timing};
 pub use self::link::PACKET_FAULTS;
 use self::link_rule::{LinkFault, LinkRule};
+pub(crate) use self::names::{NO_SERVICE, WORDS};
 pub use self::operator::Operation;
 pub(crate) use self::operator::Order;
 pub(crate) use self::reader::{FaultLimits, FindsRemedy, ModeFacts, Reader, Remedy, percent};

@@ -2,13 +2,16 @@
 
 use std::ops::Range;
 
-use netsplit::NodeId;
+use netsplit::{NodeId, SortedSet};
 use netsplit_format::{alternatives::Names, source::ScenarioError};
 use toml::Spanned;
 
 use super::Reader;
-use super::target::{Group, Target, has_only_clients};
+use super::target::{ANY_OF, Group, Target, has_only_clients};
 use crate::name::{Class, texts};
+
+/// Stands before a role or a word such as `all` if a service has the same name.
+pub(crate) const NO_SERVICE: char = '@';
 
 /// Targets that every scenario has.
 pub(crate) const WORDS: [(&str, Target); 7] = [
@@ -80,57 +83,84 @@ impl Reader<'_> {
             .collect()
     }
 
+    /// A target by name. The name of a service hides every other meaning.
     pub(crate) fn target(&self, name: &str, place: Range<usize>) -> Result<Target, ScenarioError> {
-        let roles = texts(&self.mode.roles);
-        if let Some(role) = self.position(name, &roles) {
-            return Ok(Target::Role(self.mode.roles[role].clone()));
+        let services = &self.mode.services;
+        if let Some(service) = services.get(name) {
+            return Ok(Target::of_service(service));
         }
-        if let Some(class) = self.classes().find(|class| class.name == name) {
-            return Ok(Target::Class(class.letter, class.name.clone()));
+        if let Some(target) = self.word(name.strip_prefix(NO_SERVICE).unwrap_or(name), &place) {
+            return target;
         }
-        if let Some((_, target)) = WORDS.iter().find(|(word, _)| *word == name) {
-            if matches!(target, Target::Minority) && self.servers.len() < 3 {
-                let message = format!("too few nodes for `minority`: {}", self.servers.len());
-                return Err(self.at(place, message).help("it takes 3 nodes or more"));
-            }
-            if target.is_client() && self.clients == 0 {
-                return Err(self.no_clients(place));
-            }
-            return Ok(target.clone());
-        }
-        if let Some(zone) = self.zones.names.iter().position(|zone| zone == name) {
-            return Ok(Target::Zone(zone as u16, name.to_owned()));
+        if let Some(service) = name.strip_prefix(ANY_OF).and_then(|of| services.get(of)) {
+            return Ok(Target::AnyReplica(service.clone()));
         }
         if name == "any_zone" {
-            if self.zones.names.is_empty() {
-                let help = "write zones = 3 above the first [table]";
-                return Err(self.at(place, "this scenario has no zones").help(help));
-            }
-            return Ok(Target::AnyZone(self.zones.names.len() as u16));
+            let help = "write zones = 3 above the first [table]";
+            return Err(self.at(place, "this scenario has no zones").help(help));
         }
         if let Some(node) = self.named(name, &place) {
             return node.map(Target::Node);
         }
-        let words = WORDS.iter().map(|(word, _)| *word);
-        let zones = self.zones.names.iter().map(String::as_str);
-        let any_zone = (!self.zones.names.is_empty()).then_some("any_zone");
-        let classes = self.classes().map(|class| &*class.name);
-        let nodes = self.first_nodes();
-        let known = roles
-            .iter()
-            .copied()
-            .chain(classes.filter(|name| !roles.contains(name)))
-            .chain(words)
-            .chain(zones)
-            .chain(any_zone)
-            .chain(nodes.iter().map(String::as_str));
+        let known = self.known_targets();
         Err(ScenarioError::unknown(
             self.source,
             Some(place),
             "target",
             name,
-            known,
+            known.iter().map(String::as_str),
         ))
+    }
+
+    /// A role, a class, a zone, or a word that every scenario has.
+    fn word(&self, name: &str, place: &Range<usize>) -> Option<Result<Target, ScenarioError>> {
+        if let Some(role) = self.position(name, &texts(&self.mode.roles)) {
+            return Some(Ok(Target::Role(self.mode.roles[role].clone())));
+        }
+        if let Some((_, target)) = WORDS.iter().find(|(word, _)| *word == name) {
+            if matches!(target, Target::Minority) && self.servers.len() < 3 {
+                let message = format!("too few nodes for `minority`: {}", self.servers.len());
+                let error = self.at(place.clone(), message);
+                return Some(Err(error.help("it takes 3 nodes or more")));
+            }
+            if target.is_client() && self.clients == 0 {
+                return Some(Err(self.no_clients(place.clone())));
+            }
+            return Some(Ok(target.clone()));
+        }
+        if let Some(class) = self.classes().find(|class| class.name == name) {
+            return Some(Ok(Target::Class(class.letter, class.name.clone())));
+        }
+        let zones = &self.zones.names;
+        match zones.iter().position(|zone| zone == name) {
+            Some(zone) => Some(Ok(Target::Zone(zone as u16, name.to_owned()))),
+            None => (name == "any_zone" && !zones.is_empty())
+                .then_some(Ok(Target::AnyZone(zones.len() as u16))),
+        }
+    }
+
+    /// The names that an error offers.
+    fn known_targets(&self) -> Vec<String> {
+        let services = &self.mode.services;
+        let replicated = services.iter().filter(|service| service.nodes.len() > 1);
+        // The class of a single service says nothing that the name of the service does not.
+        let classes = self.classes().filter(|class| {
+            let mut own = class.named.iter().map(|node| services.of(*node));
+            own.next()
+                .is_none_or(|first| own.any(|other| other != first))
+        });
+        let any_zone = (!self.zones.names.is_empty()).then_some("any_zone");
+        let words = (texts(&self.mode.roles).into_iter())
+            .chain(classes.map(|class| &*class.name))
+            .chain(WORDS.iter().map(|(word, _)| *word))
+            .chain(self.zones.names.iter().map(String::as_str))
+            .chain(any_zone);
+        let all = (services.iter().map(|service| service.name.clone()))
+            .chain(replicated.map(|service| format!("{ANY_OF}{}", service.name)))
+            .chain(words.map(str::to_owned))
+            .chain(self.first_nodes());
+        let mut seen = SortedSet::new();
+        all.filter(|name| seen.insert(name.clone())).collect()
     }
 
     /// Error for something that needs clients, in a scenario without any.
@@ -142,14 +172,35 @@ impl Reader<'_> {
         self.at(place, "this scenario has no clients").help(help)
     }
 
-    /// Names of the first server of each class, and of the first client.
+    /// Names of the containers, of the first server of each other class, and of the first client.
     fn first_nodes(&self) -> Vec<String> {
         let classes = self.servers.chunk_by(|a, b| a.letter() == b.letter());
-        let servers = classes.map(|class| class[0]);
+        let servers = classes.flat_map(|class| match class[0].name() {
+            Some(_) => class,
+            None => &class[..1],
+        });
         servers
+            .copied()
             .chain((self.clients > 0).then_some(NodeId::client(1)))
             .map(|id| id.to_string())
             .collect()
+    }
+
+    /// The containers that a name stands for: the replicas of a service, or one of them.
+    pub(crate) fn containers(&self, name: &str) -> Option<Vec<NodeId>> {
+        let has_names = self.mode.servers.iter().any(|it| !it.named.is_empty());
+        let called = || self.mode.services.nodes_called(name, &self.servers);
+        (has_names.then(called)?).filter(|nodes| nodes[0].name().is_some())
+    }
+
+    /// A node by name, or the replicas of a service.
+    pub(crate) fn nodes(
+        &self,
+        name: &str,
+        place: Range<usize>,
+    ) -> Result<Vec<NodeId>, ScenarioError> {
+        self.containers(name)
+            .map_or_else(|| Ok(vec![self.node(name, place)?]), Ok)
     }
 
     /// A node by name.
@@ -164,13 +215,17 @@ impl Reader<'_> {
 
     /// A name in the form of a node's; an error if there is no such node.
     fn named(&self, name: &str, place: &Range<usize>) -> Option<Result<NodeId, ScenarioError>> {
+        if let Some([node]) = self.containers(name).as_deref() {
+            return Some(Ok(*node));
+        }
         let mut rest = name.chars();
         let letter = rest.next()?;
         let is_word = rest.as_str().is_empty() || rest.any(char::is_alphabetic);
         let clients = NodeId::client(self.clients.max(1));
         let mut all = self.servers.iter().chain([&clients]);
         // The last of those that are named by the letter.
-        let last = all.rfind(|id| id.letter() == letter).filter(|_| !is_word)?;
+        let last = all.rfind(|id| id.letter() == letter);
+        let last = last.filter(|last| !is_word && last.name().is_none())?;
         if last.is_client() && self.clients == 0 {
             return Some(Err(self.no_clients(place.clone())));
         }

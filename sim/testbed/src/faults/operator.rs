@@ -105,6 +105,9 @@ fn read(
     let classes = Vec::from_iter(classes.map(|it| (it.letter, it.operable.versions.len())));
     let lacks = |target: &Target| match target {
         Target::Node(id) => classes.iter().all(|it| it.0 != id.letter()),
+        Target::Service(service) | Target::AnyReplica(service) => {
+            classes.iter().all(|it| it.0 != service.nodes[0].letter())
+        }
         Target::Class(letter, _) => classes.iter().all(|it| it.0 != *letter),
         _ => classes.is_empty(),
     };

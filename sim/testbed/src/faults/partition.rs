@@ -39,7 +39,7 @@ impl PartitionShape {
 
     /// Divides the servers in random order: into two sides, two sides with the bridge between them, or one ring.
     pub fn divide(self, candidates: &Candidates<'_>, draws: &mut Stream) -> Vec<Vec<usize>> {
-        let order = draws.shuffled((0..candidates.servers.len()).collect());
+        let order = draws.shuffled(candidates.running().collect());
         let middle = order.len() / 2;
         match self {
             PartitionShape::One => vec![order[..1].to_vec(), order[1..].to_vec()],
@@ -194,7 +194,9 @@ impl Behavior for PartitionShape {
     }
 
     fn bind(&self, _: &[&Group], among: &Candidates, draws: &mut Stream) -> Option<Bound> {
-        Some(self.divide(among, draws))
+        let (.., least) = PartitionShape::ALL.iter().find(|row| row.1 == *self)?;
+        (among.completed.is_empty() || among.running().count() >= *least)
+            .then(|| self.divide(among, draws))
     }
 }
 
@@ -228,6 +230,7 @@ mod tests {
             servers: &all,
             clients: &[],
             up: &vec![true; servers],
+            completed: &[],
             zones: &[],
             that_node: None,
         };

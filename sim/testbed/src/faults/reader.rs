@@ -11,12 +11,14 @@ use toml::Spanned;
 use super::{Read, link_rule::PacketFaults, target::Zones};
 use crate::name::{Class, Name};
 use crate::random::Chance;
+use crate::services::Services;
 
 /// Constants of a mode on which faults depend.
 #[derive(Clone)]
 pub struct ModeFacts {
     pub(crate) name: &'static str,
     pub(crate) servers: Vec<Class>,
+    pub(crate) services: Services,
     pub(crate) roles: Vec<Name>,
     pub(crate) queues: Vec<&'static str>,
     pub(crate) has_clients: bool,

@@ -39,6 +39,7 @@ fn certain_nodes(reader: &Reader, group: &Group) -> u64 {
             Target::All => !id.is_client(),
             Target::Clients => id.is_client(),
             Target::Node(node) => node == id,
+            Target::Service(service) => service.nodes.contains(id),
             Target::Class(letter, _) => id.letter() == *letter,
             _ => false,
         })

@@ -1,6 +1,7 @@
 //! Targets of faults, and their binding to nodes when a fault begins.
 
 use std::fmt;
+use std::sync::Arc;
 
 use netsplit::{NodeId, SortedMap};
 use smallvec::SmallVec;
@@ -8,6 +9,10 @@ use smallvec::SmallVec;
 pub use super::partition::PartitionShape;
 use crate::name::Name;
 use crate::random::Stream;
+use crate::services::Service;
+
+/// Stands before the name of a service for one of its replicas.
+pub(super) const ANY_OF: &str = "any_";
 
 /// Target of a fault, as named in a scenario.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -18,6 +23,10 @@ pub enum Target {
     Role(Name),
     /// All servers of a class, by letter and name.
     Class(char, Name),
+    /// All replicas of a service.
+    Service(Arc<Service>),
+    /// A random replica of a service that is up.
+    AnyReplica(Arc<Service>),
     /// A random server that is up.
     Any,
     /// The largest number of servers that is less than half.
@@ -82,6 +91,8 @@ pub struct Candidates<'a> {
     pub clients: &'a [NodeId],
     /// Whether each server is up.
     pub up: &'a [bool],
+    /// Slots of the jobs that have completed. Only their names stand for them, and no word such as `any` or `all`.
+    pub completed: &'a [usize],
     /// Zone of each node, by slot; empty if there are no zones.
     pub zones: &'a [Option<u16>],
     /// Slot of the node at which the fault's event happened.
@@ -122,7 +133,8 @@ pub fn bind(
                 for slot in found.iter().filter(|_| *target != Target::All) {
                     if let Some(taken) = taken.get_mut(*slot) {
                         *taken = true;
-                        taken_without_classes[*slot] |= !matches!(target, Target::Class(..));
+                        taken_without_classes[*slot] |=
+                            !matches!(target, Target::Class(..) | Target::Service(_));
                     }
                 }
                 bound.resize_with(groups.len(), Vec::new);
@@ -136,6 +148,18 @@ pub fn bind(
 }
 
 impl Candidates<'_> {
+    /// Slots of the servers that are no completed jobs.
+    pub(super) fn running(&self) -> impl Iterator<Item = usize> {
+        (0..self.servers.len()).filter(|slot| !self.completed.contains(slot))
+    }
+
+    /// Slots of the servers and clients that pass a test.
+    fn slots_where(&self, test: impl Fn(&NodeId) -> bool) -> Few<usize> {
+        let all = self.servers.iter().map(|(id, _)| id).chain(self.clients);
+        let chosen = all.enumerate().filter(|(_, id)| test(id));
+        chosen.map(|(slot, _)| slot).collect()
+    }
+
     /// Whether the fault's event happened at a server that counts among the clients. Its events are about the others.
     fn is_driver(&self) -> bool {
         let place = self
@@ -158,6 +182,14 @@ impl Candidates<'_> {
 }
 
 impl Target {
+    /// A service with a single replica is that node.
+    pub(crate) fn of_service(service: &Arc<Service>) -> Target {
+        match service.nodes[..] {
+            [node] => Target::Node(node),
+            _ => Target::Service(service.clone()),
+        }
+    }
+
     pub(crate) fn is_client(&self) -> bool {
         *self == Target::Clients || matches!(self, Target::Node(node) if node.is_client())
     }
@@ -165,28 +197,19 @@ impl Target {
     fn pass(&self) -> u8 {
         match self {
             Target::Node(_) | Target::Role(_) | Target::All | Target::Clients => 0,
-            Target::ThatNode => 0,
+            Target::ThatNode | Target::Service(_) => 0,
             Target::Class(..) | Target::Zone(..) | Target::AnyZone(_) => 0,
-            Target::Any | Target::Minority | Target::Majority => 1,
+            Target::Any | Target::AnyReplica(_) | Target::Minority | Target::Majority => 1,
             Target::Others => 2,
         }
     }
 
     fn slots(&self, candidates: &Candidates<'_>, taken: &[bool], draws: &mut Stream) -> Few<usize> {
         let servers = candidates.servers.len();
-        let free = || (0..servers).filter(|slot| !taken[*slot]);
+        let free = || candidates.running().filter(|slot| !taken[*slot]);
+        let running = || candidates.running().count();
         match self {
-            Target::Node(id) => {
-                let server = candidates.servers.iter().position(|(name, _)| name == id);
-                let client = || {
-                    candidates
-                        .clients
-                        .iter()
-                        .position(|name| name == id)
-                        .map(|place| servers + place)
-                };
-                server.or_else(client).into_iter().collect()
-            }
+            Target::Node(node) => candidates.slots_where(|id| id == node),
             Target::Role(name) => {
                 let (mut highest, mut claimants) = (0, Few::new());
                 for slot in free() {
@@ -204,26 +227,22 @@ impl Target {
                 }
                 pick(claimants, 1, draws)
             }
-            Target::Class(letter, _) => {
-                let all = candidates
-                    .servers
-                    .iter()
-                    .map(|(id, _)| id)
-                    .chain(candidates.clients);
-                all.enumerate()
-                    .filter(|(_, id)| id.letter() == *letter)
-                    .map(|(slot, _)| slot)
-                    .collect()
+            Target::Class(letter, _) => candidates.slots_where(|id| id.letter() == *letter),
+            Target::Service(service) => candidates.slots_where(|id| service.nodes.contains(id)),
+            Target::AnyReplica(service) => {
+                let mut replicas = candidates.slots_where(|id| service.nodes.contains(id));
+                replicas.retain(|slot| candidates.up[*slot] && taken.get(*slot) != Some(&true));
+                pick(replicas, 1, draws)
             }
             Target::Any => pick(
                 free().filter(|slot| candidates.up[*slot]).collect(),
                 1,
                 draws,
             ),
-            Target::Minority => pick(free().collect(), (servers - 1) / 2, draws),
-            Target::Majority => pick(free().collect(), servers / 2 + 1, draws),
+            Target::Minority => pick(free().collect(), running().saturating_sub(1) / 2, draws),
+            Target::Majority => pick(free().collect(), running() / 2 + 1, draws),
             Target::Others => free().collect(),
-            Target::All => (0..servers).collect(),
+            Target::All => candidates.running().collect(),
             Target::Clients => (servers..servers + candidates.clients.len()).collect(),
             Target::ThatNode if candidates.is_driver() => {
                 Target::Any.slots(candidates, taken, draws)
@@ -256,6 +275,8 @@ impl fmt::Display for Target {
         match self {
             Target::Node(id) => write!(f, "{id}"),
             Target::Role(name) | Target::Class(_, name) => f.write_str(name),
+            Target::Service(service) => f.write_str(&service.name),
+            Target::AnyReplica(service) => write!(f, "{ANY_OF}{}", service.name),
             Target::Any => f.write_str("any"),
             Target::Minority => f.write_str("minority"),
             Target::Majority => f.write_str("majority"),

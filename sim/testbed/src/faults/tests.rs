@@ -18,6 +18,7 @@ fn bind(fault: &Fault, ordinal: u32) -> Option<Vec<Vec<usize>>> {
         servers: &servers,
         clients: &[NodeId::client(1)],
         up: &[true, true, true, true, false],
+        completed: &[],
         zones: &[Some(0), Some(1), Some(1), None, Some(0), Some(1)],
         that_node: None,
     };

@@ -23,6 +23,7 @@
 //! Each family of faults is a motif: a function of a `stage` that adds to a `plan`. The finished plan is printed as a scenario file, since errors and
 //! reports name its lines. That file can be kept, shrunk and run again with the same digest.
 
+mod application;
 mod bandwidth;
 mod black_box;
 mod capacity;

@@ -39,7 +39,7 @@ pub(super) struct Plan {
 pub(super) struct PlannedStep {
     pub(super) at: Span,
     pub(super) command: Name,
-    pub(super) target: Target,
+    pub(super) target: String,
 }
 
 /// A phase in which clients ask at another rate.

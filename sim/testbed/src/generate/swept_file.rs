@@ -14,8 +14,8 @@ use super::plan::{Plan, later, text};
 use super::scale::Scale;
 use super::theme::Themed;
 use super::{
-    Overrides, Pace, ScenarioGenerator, episodes, fault_kinds, is_fault_free, lasting_load,
-    path_of, survives, swept_load,
+    Overrides, Pace, ScenarioGenerator, application, episodes, fault_kinds, is_fault_free,
+    lasting_load, path_of, survives, swept_load,
 };
 use crate::faults::kinds;
 use crate::random::rng::Rng;
@@ -74,6 +74,8 @@ pub(super) struct SweptFile {
     one_loses_power: bool,
     /// Whether its scenarios have one of a few starts.
     shares_starts: bool,
+    /// The servers that talk to each other, each pair with the one first that begins.
+    pub(super) links: Vec<[NodeId; 2]>,
     document: Document,
     /// Names under `survives` of the faults that its servers cannot have.
     unfit: Vec<String>,
@@ -124,6 +126,7 @@ impl ScenarioGenerator {
             setup,
             one_loses_power: false,
             shares_starts: false,
+            links: Vec::new(),
         };
         Ok(ScenarioGenerator {
             file: Some(file),
@@ -260,6 +263,7 @@ impl SweptFile {
             attempt: 0,
         };
         let length = draft.add_faults(&mut plan);
+        application::fit(&mut plan, &draft, &self.links);
         plan.settings.set(&["duration"], text(calm + length));
         give_ids(&mut plan);
         plan.pace = pace.story();

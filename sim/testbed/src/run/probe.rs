@@ -6,6 +6,7 @@ use toml::{Table, Value};
 
 use super::timers::{LONGEST, SILENCE, Silence, timers};
 use super::{Progress, Run, RunOptions, Runnable, Stop};
+use crate::faults::NO_SERVICE;
 use crate::generate::{MANY_KEYS, Pace};
 use crate::journal::{self, Observation, Observed, Observer};
 use crate::scenario::{ScenarioError, Setup, Source};
@@ -167,7 +168,10 @@ impl Probe<'_> {
             let times = times.map(|(key, time)| (key.to_owned(), time.to_string().into()));
             Table::from_iter(times.into_iter().chain([(key.to_owned(), value)]))
         };
-        let sides = vec![self.setup.servers.last()?.to_string(), "others".to_owned()];
+        let sides = vec![
+            self.setup.servers.last()?.to_string(),
+            format!("{NO_SERVICE}others"),
+        ];
         let partition = has_partition.then(|| lasting(from, "partition", sides.into()));
         let load = vec![lasting(quiet, "rate", "0/s".into())];
         let document = (self.document.with_faults(Vec::from_iter(partition)))
@@ -185,7 +189,7 @@ impl Probe<'_> {
     /// The longest outage while the chief is paused, or else some servers in turn, unless it lasts as long as the pause.
     fn outage(&self, pace: &Pace) -> Option<Span> {
         let targets = match &pace.chief {
-            Some(chief) => vec![chief.to_string()],
+            Some(chief) => vec![format!("{NO_SERVICE}{chief}")],
             None => Vec::from_iter(self.setup.servers.iter().take(TURNS).map(NodeId::to_string)),
         };
         let lasts = pace
@@ -202,7 +206,7 @@ impl Probe<'_> {
     fn succession(&self, pace: &Pace) -> Option<Span> {
         let (chief, from) = (pace.chief.as_ref()?, self.first_pause(pace)?);
         let scenario = self.with_pauses(
-            &[chief.to_string()],
+            &[format!("{NO_SERVICE}{chief}")],
             (from, PATIENCE.max(self.setup.length)),
         )?;
         let (role, paused) = (

@@ -163,6 +163,11 @@ impl dyn Runnable + '_ {
         self.setup().nodes()
     }
 
+    /// The node with a name, or the replicas of the service with it.
+    pub fn nodes_called(&self, name: &str) -> Option<Vec<NodeId>> {
+        self.setup().services.nodes_called(name, &self.nodes())
+    }
+
     /// Name of the injected bug.
     pub fn bug(&self) -> Option<&'static str> {
         self.setup().bug

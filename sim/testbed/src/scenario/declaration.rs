@@ -15,7 +15,7 @@ impl ModeInfo {
             let (name, letter) = (&class.name, class.letter);
             let mut earlier = self.servers[..place].iter();
             let is_taken = letter == 'c' || earlier.any(|other| other.letter == letter);
-            if is_taken || !letter.is_ascii_lowercase() {
+            if is_taken || !letter.is_ascii_lowercase() && class.named.is_empty() {
                 let help = "each class needs its own letter from a to z; clients have c";
                 let what = format!("names `{name}` by the letter `{letter}`");
                 return Err(self.wrong("SERVERS", what).help(help));

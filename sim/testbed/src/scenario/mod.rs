@@ -33,6 +33,7 @@ use self::validator::Validator;
 pub use self::validator::{scenario_seeds, seed_range};
 pub use self::vocabulary::Vocabulary;
 pub use crate::name::{Class, Name, Operable};
+pub use crate::services::{Service, Services};
 pub use crate::setup::resources::CpuSetup;
 pub use crate::setup::{
     Contract, DisabledGuarantee, Expect, Invocation, RecoveryScope, Scenario, Setup,

@@ -12,6 +12,7 @@ use super::{Contract, Scenario, ScenarioError, Setup, Source, Vocabulary, disabl
 use crate::faults::ModeFacts;
 use crate::name::{Class, Name, names};
 use crate::panics;
+use crate::services::Services;
 use crate::setup::bounds::PerformanceBounds;
 use crate::setup::resources::ClockSetup;
 use crate::world::guarantees::{REWRITE_KEEPS_STATE, WORLD_GUARANTEES};
@@ -244,6 +245,7 @@ fn facts_of<M: Mode>() -> ModeFacts {
     ModeFacts {
         name: M::NAME,
         servers: Class::all(default_classes::<M>()),
+        services: Services::default(),
         has_clients,
         roles: names(M::ROLES),
         queues: M::EXTRAS.queues.to_vec(),

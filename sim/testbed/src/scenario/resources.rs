@@ -308,8 +308,9 @@ impl Validator<'_> {
                     self.zone_name(&name, members.span())?;
                     let number = all.names.len() as u16;
                     all.names.push(name);
-                    for member in &members.get_ref().0 {
-                        let id = self.node(member, members.span())?;
+                    let nodes = |member: &String| self.nodes(member, members.span());
+                    let nodes = members.get_ref().0.iter().map(nodes);
+                    for id in nodes.collect::<Result<Vec<_>, _>>()?.concat() {
                         if all.members.insert(id, number).is_some() {
                             let message = format!("{id} is named twice under `zones`");
                             return Err(self.at(members.span(), message).help("name it once"));
@@ -341,7 +342,7 @@ impl Validator<'_> {
     }
 
     fn zone_name(&self, name: &str, place: Range<usize>) -> Result<(), ScenarioError> {
-        let taken = self.target(name, place.clone()).is_ok();
+        let taken = self.containers(name).is_none() && self.target(name, place.clone()).is_ok();
         let odd = name.is_empty() || !name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
         if !taken && !odd {
             return Ok(());

@@ -121,10 +121,15 @@ impl Validator<'_> {
         let mut on = Vec::new();
         for word in words {
             let key = word.strip_prefix('k').and_then(|key| key.parse().ok());
-            let is_server = || self.servers.iter().any(|it| it.to_string() == word);
+            let is_server = || {
+                self.mode
+                    .services
+                    .nodes_called(word, &self.servers)
+                    .is_some()
+            };
             if let Some(takes) = for_servers.filter(|_| key.is_none() || is_server()) {
-                let example = takes.class.unwrap_or(self.servers[0].letter());
-                let help = format!("write \"{name} {example}1\"");
+                let example = takes.class.map_or(self.servers[0], |it| NodeId::new(it, 1));
+                let help = format!("write \"{name} {example}\"");
                 // A mode in Rust is told beforehand which servers are named, so only the commands of a scenario take roles.
                 let target = match takes.class {
                     Some(class) if word.starts_with(class) => {

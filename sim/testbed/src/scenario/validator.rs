@@ -179,6 +179,7 @@ impl<'a> Validator<'a> {
             contract,
             source: self.source.clone(),
             servers: self.servers.clone(),
+            services: self.mode.services.clone(),
             zones: self.zones.clone(),
             warnings: self.warnings.take(),
         };
@@ -407,7 +408,17 @@ impl<'a> Validator<'a> {
             }
             Ok(name.clone().into())
         };
-        names.get_ref().0.iter().map(checked).collect()
+        let mut untested = Vec::new();
+        for name in &names.get_ref().0 {
+            match self.containers(name) {
+                Some(nodes) => {
+                    untested.extend(nodes.iter().map(|node| Name::from(node.to_string())));
+                    untested.extend(checked(name).ok().filter(|_| known.contains(&&**name)));
+                }
+                None => untested.push(checked(name)?),
+            }
+        }
+        Ok(untested)
     }
 
     fn among(

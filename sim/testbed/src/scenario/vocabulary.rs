@@ -3,7 +3,7 @@
 use netsplit::OpKind;
 
 use super::mode_info::ActionInfo;
-use super::{Class, ModeInfo, Name, OperationInfo};
+use super::{Class, ModeInfo, Name, OperationInfo, Services};
 
 /// The classes, roles, events and operations of a system that a scenario describes. It has at most 256 operations and commands.
 #[derive(Clone, Debug, Default)]
@@ -11,6 +11,8 @@ use super::{Class, ModeInfo, Name, OperationInfo};
 pub struct Vocabulary {
     /// In place of [`Mode::SERVERS`](netsplit::Mode::SERVERS), unless it is empty.
     pub servers: Vec<Class>,
+    /// The services of its compose file.
+    pub services: Services,
     /// In place of [`Mode::ROLES`](netsplit::Mode::ROLES). [`Scenario::role`](super::Scenario::role) says which one a server has.
     pub roles: Vec<Name>,
     /// In place of [`Extras::queues`](netsplit::Extras::queues).
@@ -33,6 +35,7 @@ impl Vocabulary {
             mode.facts.servers.clone_from(&self.servers);
         }
         mode.vocabulary = Some(self.clone());
+        mode.facts.services.clone_from(&self.services);
         mode.facts.clients_abandon = self.clients_abandon;
         mode.facts.queues.clone_from(&self.queues);
         mode.facts.roles.clone_from(&self.roles);

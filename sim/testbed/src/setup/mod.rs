@@ -123,6 +123,8 @@ pub struct Setup {
     pub survives: Vec<String>,
     /// A hash of each variable and mounted file that its runs depend on, by a description such as "the variable `TAG`".
     pub inputs: std::collections::BTreeMap<String, String>,
+    /// The services of its compose file.
+    pub services: crate::services::Services,
     /// Placement of nodes.
     pub zones: Zones,
     /// Links.

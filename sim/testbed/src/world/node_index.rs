@@ -2,8 +2,8 @@
 
 use netsplit::NodeId;
 
-/// Size of a table in which each letter has a place of its own by its last bits.
-const CLASSES: usize = 32;
+/// Size of a table in which each ASCII character has a place of its own.
+const CLASSES: usize = 128;
 
 /// Index from node names to slots.
 #[derive(Clone)]

@@ -178,9 +178,11 @@ pub fn built_in<P: Calling>(options: &impl Choice) -> Vec<Guarantee<P>> {
         .collect()
 }
 
-/// The others. Those about the state on which the replicas end read every key at every server with one of the `asked` letters, or at
-/// all if there are none.
-pub fn custom<P: Calling>(options: &impl Choice, asked: &[char]) -> Vec<CustomGuarantee<P>> {
+/// The others. Those about the state on which the replicas end read every key at every server that `is_asked`.
+pub fn custom<P: Calling>(
+    options: &impl Choice,
+    is_asked: impl Fn(NodeId) -> bool + Clone + Send + Sync + 'static,
+) -> Vec<CustomGuarantee<P>> {
     let names = options.checked_guarantees();
     let check = rules(options);
     let of_guarantee = |&(name, workload): &(&'static str, &str)| match name {
@@ -209,7 +211,7 @@ pub fn custom<P: Calling>(options: &impl Choice, asked: &[char]) -> Vec<CustomGu
         .filter_map(of_guarantee)
         .chain(own.map(CustomGuarantee::essential));
     let with_reads = |guarantee: CustomGuarantee<P>| match guarantee.is_eventual() {
-        true => guarantee.with_final_reads(final_read(options, asked.to_vec())),
+        true => guarantee.with_final_reads(final_read(options, is_asked.clone())),
         false => guarantee,
     };
     all.map(with_reads).collect()
@@ -235,15 +237,17 @@ fn named<P: Calling>(
 /// Makes the final read of a key at a server.
 type FinalRead = dyn Fn(kv::Key, NodeId) -> Option<Request> + Send + Sync;
 
-fn final_read(options: &impl Choice, letters: Vec<char>) -> Box<FinalRead> {
+fn final_read(
+    options: &impl Choice,
+    is_asked: impl Fn(NodeId) -> bool + Send + Sync + 'static,
+) -> Box<FinalRead> {
     let workload = options.workload();
     let last = workload.final_reads(None).first().map(|op| op.f);
     let read = options
         .operations()
         .find(|(name, it)| last.unwrap_or("get") == it.name || *name == "get");
     Box::new(move |key, server| {
-        let (name, operation) =
-            read.filter(|_| letters.is_empty() || letters.contains(&server.letter()))?;
+        let (name, operation) = read.filter(|_| is_asked(server))?;
         let op = Op {
             f: operation.name,
             key: (workload.keys != Keys::InValue).then_some(key.0.into()),

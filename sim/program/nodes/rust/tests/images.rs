@@ -43,7 +43,7 @@ const COMPOSE: &str = "services:
     depends_on: {prepare: {condition: service_completed_successfully}}
 ";
 
-const CLIENTS: &str = r#"mode = "system"
+pub(crate) const CLIENTS: &str = r#"mode = "system"
 seeds = "0..1"
 duration = "1s"
 workload = { clients = 2, rate = "50/s", keys = 2, mix = { get = 1, put = 1 } }
@@ -55,7 +55,7 @@ client.get = { request = "GET /{{ key }}", value = "json['values'][0]" }
 client.put = { request = "PUT /{{ key }}", body = "{{ value }}" }
 "#;
 
-fn shell(folder: &Folder, script: &str) {
+pub(crate) fn shell(folder: &Folder, script: &str) {
     let status = Command::new("sh")
         .args(["-c", script])
         .current_dir(&folder.0)
@@ -63,7 +63,7 @@ fn shell(folder: &Folder, script: &str) {
     assert!(status.is_ok_and(|status| status.success()), "{script}");
 }
 
-fn built() -> Folder {
+pub(crate) fn built() -> Folder {
     let folder = Folder::new();
     shell(&folder, BUILD);
     folder
@@ -76,7 +76,7 @@ fn put_scenario(folder: &Folder, class: &str) {
     );
 }
 
-fn digest(printed: &str) -> Option<&str> {
+pub(crate) fn digest(printed: &str) -> Option<&str> {
     printed.rsplit_once("digest ")?.1.get(..16)
 }
 
@@ -234,7 +234,7 @@ fn service_that_is_named_like_a_node_keeps_its_name() {
     let scenario = "mode = 'system'\nfault = [{ at = '0s', for = '9s', crash = 'n1' }]\noptions.compose = 'compose.yaml'\nexpect.untested = 'setup'";
     folder
         .put("test.toml", scenario)
-        .expect("run test.toml", 0, &["n1 as n1"]);
+        .expect("run test.toml", 0, &["control, n1, tester ("]);
     let unsignalled = scenario.replace("expect.untested = 'setup'", "");
     folder
         .put("test.toml", &unsignalled)
@@ -275,7 +275,7 @@ fn scenario_adds_a_workload_and_faults_to_a_compose_file() {
     };
     folder
         .put("test.toml", &scenario("crash"))
-        .expect("run test.toml", 0, &["db as n1"]);
+        .expect("run test.toml", 0, &["db ("]);
     folder.put("test.toml", &scenario("power_loss")).expect(
         "run test.toml --seeds 0..6",
         1,

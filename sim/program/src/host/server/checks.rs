@@ -42,7 +42,7 @@ impl Server {
         }
         // Classes may be clusters of their own.
         let class = leads
-            .then(|| run.nodes[&server].class.to_string())
+            .then(|| self.system.cluster(server).to_owned())
             .filter(|_| self.system.options.nodes.len() > 1);
         let statement = Statement {
             rule,

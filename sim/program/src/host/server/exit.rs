@@ -2,6 +2,7 @@
 
 use netsplit::{Outbox, Span, counterexample};
 use netsplit_supervisor::Ending;
+use netsplit_testbed::world::director::Order;
 
 use super::{Phase, Server};
 use crate::container::service::{Condition, Restart};
@@ -91,6 +92,7 @@ impl Server {
             _ if is_clean && is_job => {
                 self.phase = Phase::Left;
                 run.completed.insert(me);
+                run.orders.push(Order::Completed(me));
                 run.on_ready(me);
             }
             _ if is_clean && !is_starting => {

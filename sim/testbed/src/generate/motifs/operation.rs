@@ -44,7 +44,7 @@ pub(super) fn perform(stage: &mut Stage, at: Span) {
         stage.plan.steps.push(PlannedStep {
             at,
             command,
-            target,
+            target: target.to_string(),
         });
     } else if !operations.is_empty() {
         let kind = stage.rng.one(&operations);

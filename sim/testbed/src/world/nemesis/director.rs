@@ -6,7 +6,7 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use netsplit::hash::mix;
-use netsplit::{Span, Time, counterexample};
+use netsplit::{NodeId, Span, Time, counterexample};
 
 use super::ScheduledFault;
 use super::starts::Start;
@@ -27,6 +27,8 @@ pub enum Order {
     SetUp,
     /// The machines and the network go on with other draws, which depend on this seed.
     Vary(u64),
+    /// This server was a job, and never runs again. Faults no longer choose it.
+    Completed(NodeId),
     /// A fault with this key begins now, or as soon as its targets match. Its `at`, `after` and `every` do not count.
     Strike(Name, Box<FaultSpec>),
     /// The fault of the `Strike` with this index ends now.
@@ -81,6 +83,10 @@ impl Environment<'_> {
                 Order::SetUp if self.set_up.is_some() => {}
                 Order::SetUp => self.end_setup(nodes),
                 Order::Vary(seed) => self.vary_machines(nodes, mix(seed)),
+                Order::Completed(job) => {
+                    let slot = self.ids.iter().position(|id| *id == job);
+                    self.schedule.completed.extend(slot);
+                }
                 Order::Strike(key, spec) => {
                     self.schedule.ordered_keys.push(key);
                     self.strike_now(nodes, &spec);

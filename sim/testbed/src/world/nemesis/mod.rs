@@ -67,6 +67,8 @@ pub(crate) struct FaultSchedule {
     waiting: SortedMap<usize, usize>,
     /// Faults that wait for an event, in the order in which they began to.
     triggers: Vec<usize>,
+    /// Slots of the jobs that have completed.
+    completed: Vec<usize>,
     pub(crate) abandoning: abandonment::Abandoning,
 }
 
@@ -175,6 +177,7 @@ impl FaultSchedule {
             ended: Time::NEVER,
             waiting: SortedMap::new(),
             triggers: Vec::new(),
+            completed: Vec::new(),
             abandoning: abandonment::Abandoning::default(),
         }
     }
@@ -390,6 +393,7 @@ impl Environment<'_> {
             servers: &roles,
             clients: &self.ids[servers..],
             up: &up,
+            completed: &self.schedule.completed,
             zones: &self.zones,
             that_node: self.schedule.faults[fault].that_node,
         };
