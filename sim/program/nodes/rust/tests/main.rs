@@ -14,6 +14,7 @@ mod misbehaviour;
 mod operators;
 mod relays;
 mod scenario;
+mod service_names;
 mod stopped;
 mod supervision;
 mod sweeps;
@@ -71,6 +72,7 @@ fn main() -> ExitCode {
         last_write_wins::all,
         matrix::all,
         relays::all,
+        service_names::all,
         stopped::all,
         supervision::all,
         sweeps::all,
