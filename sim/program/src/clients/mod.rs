@@ -79,6 +79,11 @@ trait Protocol: Client + Clone + Send + Sync + 'static {
 
     /// Reads its keys. Their names and types have been checked.
     fn read(table: &Table<'_>) -> Result<Self, ScenarioError>;
+
+    /// Begins a life, whose random choices come from this seed.
+    fn begin(&self, _seed: u64) -> Self {
+        self.clone()
+    }
 }
 
 /// Starts a life of a client.
@@ -98,7 +103,7 @@ impl Entry {
             request_keys: P::REQUEST_KEYS,
             read: |table| {
                 let client = P::read(table)?;
-                Ok(Arc::new(move |_| Box::new(client.clone())))
+                Ok(Arc::new(move |start| Box::new(client.begin(start.seed))))
             },
         }
     }

@@ -1,5 +1,7 @@
 //! The protocol of MySQL and MariaDB, with queries as text.
 
+mod public_key;
+
 use bytes::BytesMut;
 use mysql_common::auth::plugins::caching_sha2_password::scramble_sha256;
 use mysql_common::auth::plugins::mysql_native_password::scramble_native;
@@ -12,7 +14,7 @@ use mysql_common::packets::{
 use mysql_common::proto::MySerialize;
 use mysql_common::proto::codec::{ChunkDecoder, ChunkInfo, packet_to_chunks};
 
-use super::sql::{self, Dialect, Entry, Login, Refusal, Response, Rows, Sql};
+use super::sql::{self, Dialect, Entry, Login, Noise, Refusal, Response, Rows, Sql};
 use super::table::{Key, Kind};
 
 pub(super) type MySql = Sql<Wire>;
@@ -36,11 +38,21 @@ const DEADLOCK: u16 = 1213;
 /// `ER_BAD_DB_ERROR` and `ER_NO_SUCH_TABLE`.
 const LACKS_TABLE: [u16; 2] = [1049, 1146];
 
-/// The full login of `caching_sha2_password` needs TLS, or random numbers from the machine.
-const OTHER_METHOD: &str = "log in by a method that netsplit lacks: give the user no password, or one for mysql_native_password";
+/// The codes of a denied access to a database or to the server, of a database that does not exist, and of a host that no user has.
+const DENIALS: [&str; 5] = ["1044 ", "1045 ", "1698 ", "1049 ", "1130 "];
 
-#[derive(Clone)]
-pub(super) struct Wire;
+/// The words of `caching_sha2_password`. The server has the password in its cache or needs it, and the client asks for the server's key.
+const IS_CACHED: u8 = 3;
+const NEEDS_PASSWORD: u8 = 4;
+const SEND_KEY: u8 = 2;
+
+const OTHER_METHOD: &str = "log in by a method that netsplit lacks: give the user caching_sha2_password or mysql_native_password";
+
+#[derive(Clone, Default)]
+pub(super) struct Wire {
+    /// The server's last challenge.
+    nonce: [u8; 20],
+}
 
 fn wrong(why: impl std::fmt::Display) -> String {
     format!("it is not in the protocol of MySQL: {why}")
@@ -87,21 +99,27 @@ fn refusal(packet: &[u8]) -> Result<Refusal, String> {
     })
 }
 
-fn proof(plugin: &AuthPlugin<'_>, nonce: &[u8], password: &str) -> Vec<u8> {
-    let (nonce, password) = (nonce.first_chunk().unwrap_or(&[0; 20]), password.as_bytes());
+fn proof(plugin: &AuthPlugin<'_>, nonce: &[u8; 20], password: &str) -> Option<Vec<u8>> {
+    let password = password.as_bytes();
     let proof = match plugin {
         AuthPlugin::CachingSha2Password => scramble_sha256(nonce, password).map(Vec::from),
-        _ => scramble_native(nonce, password).map(Vec::from),
+        AuthPlugin::MysqlNativePassword => scramble_native(nonce, password).map(Vec::from),
+        _ if password.is_empty() => None,
+        _ => return None,
     };
-    proof.unwrap_or_default()
+    Some(proof.unwrap_or_default())
 }
 
-fn introduction(greeting: &[u8], login: &Login) -> Result<Vec<u8>, String> {
-    let greeting: HandshakePacket<'_> = ParseBuf(greeting).parse(()).map_err(wrong)?;
-    let plugin = greeting
-        .auth_plugin()
+fn nonce(challenge: &[u8]) -> [u8; 20] {
+    challenge.first_chunk().copied().unwrap_or_default()
+}
+
+fn introduction(greeting: &HandshakePacket<'_>, login: &Login) -> Vec<u8> {
+    // The server names the method of the user if that is another one.
+    let plugin = (greeting.auth_plugin())
+        .filter(|plugin| *plugin == AuthPlugin::CachingSha2Password)
         .unwrap_or(AuthPlugin::MysqlNativePassword);
-    let proof = proof(&plugin, &greeting.nonce(), &login.password);
+    let proof = proof(&plugin, &nonce(&greeting.nonce()), &login.password);
     let user = if login.user.is_empty() {
         "root"
     } else {
@@ -114,7 +132,7 @@ fn introduction(greeting: &[u8], login: &Login) -> Result<Vec<u8>, String> {
     );
     let mut packet = Vec::new();
     HandshakeResponse::new(
-        Some(proof),
+        proof,
         version,
         Some(user.as_bytes()),
         database,
@@ -124,7 +142,7 @@ fn introduction(greeting: &[u8], login: &Login) -> Result<Vec<u8>, String> {
         most,
     )
     .serialize(&mut packet);
-    Ok(packet)
+    packet
 }
 
 fn cells(packet: &[u8]) -> Result<Vec<Option<String>>, String> {
@@ -169,26 +187,33 @@ impl Dialect for Wire {
         Vec::new()
     }
 
-    fn log_in(bytes: &[u8], login: &Login) -> Result<Option<Entry>, String> {
+    fn log_in(&mut self, bytes: &[u8], login: &Login, noise: &mut Noise) -> Result<Option<Entry>, String> {
         let Some((number, packet)) = packets(bytes)?.pop() else {
             return Ok(None);
         };
         let send = |packet: &[u8]| Entry::Send(framed(number.wrapping_add(1), packet));
+        let lacks_method = || Entry::Refused(OTHER_METHOD.to_owned());
         Ok(Some(match packet[..] {
-            [ERROR, ..] => Entry::Refused(refusal(&packet)?.text),
-            _ if number == 0 => send(&introduction(&packet, login)?),
+            [ERROR, ..] => match refusal(&packet)?.text {
+                text if DENIALS.iter().any(|code| text.starts_with(code)) => Entry::Denied(text),
+                text => Entry::Refused(text),
+            },
+            _ if number == 0 => {
+                let greeting: HandshakePacket<'_> = ParseBuf(&packet).parse(()).map_err(wrong)?;
+                self.nonce = nonce(&greeting.nonce());
+                send(&introduction(&greeting, login))
+            }
             [OK, ..] => Entry::Done,
             [END, ..] => {
                 let switch: AuthSwitchRequest<'_> = ParseBuf(&packet).parse(()).map_err(wrong)?;
-                send(&proof(
-                    &switch.auth_plugin(),
-                    switch.plugin_data(),
-                    &login.password,
-                ))
+                self.nonce = nonce(switch.plugin_data());
+                proof(&switch.auth_plugin(), &self.nonce, &login.password).map_or_else(lacks_method, |proof| send(&proof))
             }
-            // The password is in the cache, and the verdict follows.
-            [MORE, 3] => return Ok(None),
-            _ => Entry::Refused(OTHER_METHOD.to_owned()),
+            // The verdict follows.
+            [MORE, IS_CACHED] => return Ok(None),
+            [MORE, NEEDS_PASSWORD] => send(&[SEND_KEY]),
+            [MORE, ref key @ ..] => send(&public_key::encrypt(key, &login.password, &self.nonce, noise)?),
+            _ => lacks_method(),
         }))
     }
 
@@ -272,6 +297,17 @@ mod tests {
                 is_in_transaction: true
             })))
         );
+    }
+
+    #[test]
+    fn login_asks_for_the_key_only_if_the_password_is_not_cached() {
+        let login = Login { password: "secret".to_owned(), ..Login::default() };
+        let entry = |packets: &[&[u8]]| Wire::default().log_in(&sent(packets), &login, &mut Noise::new(0)).unwrap();
+        assert_eq!(entry(&[&[MORE, IS_CACHED]]), None);
+        assert_eq!(entry(&[&[MORE, IS_CACHED], &[OK]]), Some(Entry::Done));
+        assert_eq!(entry(&[&[MORE, NEEDS_PASSWORD]]), Some(Entry::Send(framed(2, &[SEND_KEY]))));
+        assert_eq!(entry(&[b"\xfeother\0nonce"]), Some(Entry::Refused(OTHER_METHOD.to_owned())));
+        assert_eq!(entry(&[b"\xff\x15\x04#28000no"]), Some(Entry::Denied("1045 no".to_owned())));
     }
 
     #[test]

@@ -1,22 +1,28 @@
 //! The protocol of PostgreSQL, with simple queries.
 
+mod scram;
+
 use bytes::BytesMut;
 use fallible_iterator::FallibleIterator;
 use postgres_protocol::authentication::md5_hash;
+use postgres_protocol::authentication::sasl::SCRAM_SHA_256;
 use postgres_protocol::message::backend::{ErrorResponseBody, Header, Message};
 use postgres_protocol::message::frontend;
 
-use super::sql::{self, Dialect, Entry, Login, Refusal, Response, Rows, Sql};
+use self::scram::Scram;
+use super::sql::{self, Dialect, Entry, Login, Noise, Refusal, Response, Rows, Sql};
 use super::table::{Key, Kind};
 
 pub(super) type Postgres = Sql<Wire>;
 
-/// SCRAM needs a random number, which the codec takes from the machine.
-const OTHER_METHOD: &str =
-    "log in by a method that netsplit lacks: write `trust` or `password` in pg_hba.conf";
+const OTHER_METHOD: &str = "log in by a method that netsplit lacks: write `scram-sha-256`, `md5`, `password` or `trust` in pg_hba.conf";
+/// The beginnings of the codes for a wrong user or password, and for a database that does not exist.
+const DENIALS: [&str; 2] = ["28", "3D000"];
 
-#[derive(Clone)]
-pub(super) struct Wire;
+#[derive(Clone, Default)]
+pub(super) struct Wire {
+    scram: Scram,
+}
 
 fn or_postgres(name: &str) -> &str {
     if name.is_empty() { "postgres" } else { name }
@@ -87,26 +93,45 @@ impl Dialect for Wire {
         message(|bytes| frontend::startup_message(parameters, bytes))
     }
 
-    fn log_in(bytes: &[u8], login: &Login) -> Result<Option<Entry>, String> {
-        let (user, password) = (
-            or_postgres(&login.user).as_bytes(),
-            login.password.as_bytes(),
-        );
+    fn log_in(&mut self, bytes: &[u8], login: &Login, noise: &mut Noise) -> Result<Option<Entry>, String> {
+        let (user, password) = (or_postgres(&login.user).as_bytes(), login.password.as_bytes());
         let send = |password: &[u8]| {
             Entry::Send(message(|bytes| frontend::password_message(password, bytes)))
         };
-        Ok(messages(bytes)?.iter().find_map(|it| match it {
-            Message::AuthenticationCleartextPassword => Some(send(password)),
-            Message::AuthenticationMd5Password(body) => {
-                Some(send(md5_hash(user, password, body.salt()).as_bytes()))
-            }
-            Message::AuthenticationSasl(_) | Message::AuthenticationGss => {
-                Some(Entry::Refused(OTHER_METHOD.to_owned()))
-            }
-            Message::ErrorResponse(error) => Some(Entry::Refused(refusal(error).text)),
-            Message::ReadyForQuery(_) => Some(Entry::Done),
-            _ => None,
-        }))
+        for received in messages(bytes)? {
+            return Ok(Some(match received {
+                Message::AuthenticationCleartextPassword => send(password),
+                Message::AuthenticationMd5Password(body) => {
+                    send(md5_hash(user, password, body.salt()).as_bytes())
+                }
+                Message::AuthenticationSasl(body)
+                    if body.mechanisms().any(|name| Ok(name == SCRAM_SHA_256)).unwrap_or(false) =>
+                {
+                    let first = self.scram.begin(noise);
+                    Entry::Send(message(|bytes| {
+                        frontend::sasl_initial_response(SCRAM_SHA_256, first.as_bytes(), bytes)
+                    }))
+                }
+                Message::AuthenticationSaslContinue(body) => {
+                    let last = self.scram.prove(body.data(), &login.password)?;
+                    Entry::Send(message(|bytes| frontend::sasl_response(last.as_bytes(), bytes)))
+                }
+                Message::AuthenticationSaslFinal(body) => {
+                    self.scram.verify(body.data())?;
+                    continue;
+                }
+                Message::AuthenticationSasl(_) | Message::AuthenticationGss | Message::AuthenticationSspi => {
+                    Entry::Refused(OTHER_METHOD.to_owned())
+                }
+                Message::ErrorResponse(error) => match refusal(&error).text {
+                    text if DENIALS.iter().any(|code| text.starts_with(code)) => Entry::Denied(text),
+                    text => Entry::Refused(text),
+                },
+                Message::ReadyForQuery(_) => Entry::Done,
+                _ => continue,
+            }));
+        }
+        Ok(None)
     }
 
     fn begin(isolation: Option<&str>) -> Vec<String> {
@@ -187,6 +212,22 @@ mod tests {
                 is_in_transaction: true
             })))
         );
+    }
+
+    #[test]
+    fn login_takes_its_nonce_from_the_seed_and_tells_a_wrong_password_from_a_start() {
+        let login = Login::default();
+        let entry = |seed, message: (u8, &[u8])| {
+            let entry = Wire::default().log_in(&sent(&[message]), &login, &mut Noise::new(seed));
+            entry.unwrap().unwrap()
+        };
+        let offer = (b'R', &b"\0\0\0\x0aSCRAM-SHA-256-PLUS\0SCRAM-SHA-256\0\0"[..]);
+        assert!(matches!(entry(1, offer), Entry::Send(_)));
+        assert_eq!(entry(1, offer), entry(1, offer));
+        assert_ne!(entry(1, offer), entry(2, offer));
+        assert_eq!(entry(1, (b'R', b"\0\0\0\x0aOAUTHBEARER\0\0")), Entry::Refused(OTHER_METHOD.to_owned()));
+        assert_eq!(entry(1, (b'E', b"C28P01\0Mno\0\0")), Entry::Denied("28P01 no".to_owned()));
+        assert_eq!(entry(1, (b'E', b"C57P03\0Mlater\0\0")), Entry::Refused("57P03 later".to_owned()));
     }
 
     #[test]

@@ -6,11 +6,11 @@
 mod transaction;
 
 use std::collections::{BTreeMap, VecDeque};
-use std::marker::PhantomData;
 use std::sync::Arc;
 
 use minijinja::Value;
 use netsplit_histories::Op;
+use netsplit_testbed::random::{self, Purpose, Stream};
 use netsplit_testbed::scenario::ScenarioError;
 use netsplit_workloads::calls::steps;
 use serde_json::Map;
@@ -57,8 +57,8 @@ pub(super) const fn keys(port: Key) -> [Key; 6] {
     ]
 }
 
-/// The protocol and the SQL of a database.
-pub(super) trait Dialect: Clone + Send + Sync + 'static {
+/// The protocol and the SQL of a database. A value is the state of one login.
+pub(super) trait Dialect: Clone + Default + Send + Sync + 'static {
     const KEYS: &'static [Key];
     /// A table for each group of workloads, with their `schema` and the request for each type of message.
     const STATEMENTS: &'static str;
@@ -68,7 +68,7 @@ pub(super) trait Dialect: Clone + Send + Sync + 'static {
     /// The first bytes on a connection.
     fn greeting(login: &Login) -> Vec<u8>;
     /// What follows from the bytes that a server has sent while the client logs in; none if they are incomplete.
-    fn log_in(bytes: &[u8], login: &Login) -> Result<Option<Entry>, String>;
+    fn log_in(&mut self, bytes: &[u8], login: &Login, noise: &mut Noise) -> Result<Option<Entry>, String>;
     /// The statements that begin a transaction.
     fn begin(isolation: Option<&str>) -> Vec<String>;
     fn query(statement: &str) -> Vec<u8>;
@@ -77,10 +77,25 @@ pub(super) trait Dialect: Clone + Send + Sync + 'static {
 }
 
 /// The parts of a login that a scenario has set. The others are empty.
+#[derive(Default)]
 pub(super) struct Login {
     pub(super) user: String,
     pub(super) password: String,
     pub(super) database: String,
+}
+
+/// The random bytes of logins, which come from the seed.
+#[derive(Clone)]
+pub(super) struct Noise(Stream);
+
+impl Noise {
+    pub(super) fn new(seed: u64) -> Noise {
+        Noise(random::Key::new(seed, Purpose::Process(2)).stream())
+    }
+
+    pub(super) fn fill(&mut self, bytes: &mut [u8]) {
+        bytes.fill_with(|| self.0.next_draw().bits() as u8);
+    }
 }
 
 /// A step of a login.
@@ -88,7 +103,10 @@ pub(super) struct Login {
 pub(super) enum Entry {
     Send(Vec<u8>),
     Done,
+    /// The server takes no login now, as while it starts, for this reason.
     Refused(String),
+    /// It takes none with this user, password or database.
+    Denied(String),
 }
 
 pub(super) type Response = Result<Rows, Refusal>;
@@ -140,7 +158,8 @@ pub(super) struct Sql<D> {
     /// The number of statements in the present request, and its responses behind those that begin the transaction.
     length: usize,
     results: Vec<Rows>,
-    dialect: PhantomData<D>,
+    dialect: D,
+    noise: Noise,
 }
 
 /// The consistency model that the database promises, if these keys of `[options.client]` choose the dialect.
@@ -208,8 +227,16 @@ impl<D: Dialect> Protocol for Sql<D> {
             transaction: Transaction::default(),
             length: 0,
             results: Vec::new(),
-            dialect: PhantomData,
+            dialect: D::default(),
+            noise: Noise::new(0),
         })
+    }
+
+    fn begin(&self, seed: u64) -> Sql<D> {
+        Sql {
+            noise: Noise::new(seed),
+            ..self.clone()
+        }
     }
 }
 
@@ -226,7 +253,7 @@ impl<D: Dialect> Client for Sql<D> {
         if self.tcp.is_connected(io) {
             return self.go_on(io);
         }
-        self.phase = Phase::Login;
+        (self.phase, self.dialect) = (Phase::Login, D::default());
         self.tcp.send(D::greeting(&self.login), io);
         io.effects.sent = Some("log in".to_owned());
     }
@@ -240,18 +267,10 @@ impl<D: Dialect> Client for Sql<D> {
         let Some(received) = received.filter(|_| io.op().is_some()) else {
             return;
         };
-        let (server, text) = (received.from, received.text());
+        let text = received.text();
         let understood = match self.phase {
-            Phase::Login => D::log_in(received.bytes, &self.login).map(|entry| match entry {
-                Some(Entry::Send(bytes)) => self.tcp.send(bytes, io),
-                Some(Entry::Done) => self.go_on(io),
-                Some(Entry::Refused(why)) => {
-                    self.tcp.close(io);
-                    io.effects.is_turned_away = true;
-                    io.end(Answer::Failed, format_args!("{server} answered `{why}`"));
-                }
-                None => {}
-            }),
+            Phase::Login => (self.dialect.log_in(received.bytes, &self.login, &mut self.noise))
+                .map(|entry| entry.into_iter().for_each(|entry| self.enter(entry, io))),
             _ => D::response(received.bytes)
                 .map(|response| response.into_iter().for_each(|it| self.take(it, io))),
         };
@@ -262,6 +281,19 @@ impl<D: Dialect> Client for Sql<D> {
 }
 
 impl<D: Dialect> Sql<D> {
+    fn enter(&mut self, entry: Entry, io: &mut Io<'_>) {
+        let (why, hint) = match entry {
+            Entry::Send(bytes) => return self.tcp.send(bytes, io),
+            Entry::Done => return self.go_on(io),
+            Entry::Refused(why) => (why, ""),
+            Entry::Denied(why) => (why, ": check `user`, `password` and `database` under [options.client]"),
+        };
+        let (server, why) = (self.tcp.peer(io).0, printable(why, 200));
+        self.tcp.close(io);
+        io.effects.is_turned_away = true;
+        io.end(Answer::Failed, format_args!("{server} answered `{why}`{hint}"));
+    }
+
     /// Whether the statements that have been sent leave nothing behind, unless a `COMMIT` succeeds.
     fn has_no_effect(&self, io: &Io<'_>) -> bool {
         self.transaction.holds_all() || io.call().is_some_and(Call::is_read)
