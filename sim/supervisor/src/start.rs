@@ -17,6 +17,8 @@ pub struct Clock {
 pub struct Limits {
     /// Resident memory of each process. Address space that is only reserved does not count. The default is 1 GiB.
     pub memory_bytes: u64,
+    /// The memory of the node, as its control group shows it. Nothing happens to a guest that uses more. The default is no limit.
+    pub node_memory_bytes: Option<u64>,
     /// Output to stdout or to stderr that the caller has not taken yet. The default is 64 MiB.
     pub output_bytes: u64,
     /// Processor time that it may spend without ever waiting. The default is 5 s.
@@ -27,8 +29,21 @@ impl Default for Limits {
     fn default() -> Self {
         Self {
             memory_bytes: 1 << 30,
+            node_memory_bytes: None,
             output_bytes: 64 << 20,
             busy_ms: 5000,
+        }
+    }
+}
+
+impl Limits {
+    /// Tells the guest that its node has so much memory, and lets each process use at least that.
+    #[must_use]
+    pub fn node_memory(self, bytes: Option<u64>) -> Self {
+        Self {
+            memory_bytes: self.memory_bytes.max(bytes.unwrap_or(0)),
+            node_memory_bytes: bytes,
+            ..self
         }
     }
 }
@@ -53,6 +68,10 @@ pub struct Start {
     pub network: Option<Network>,
     /// Whether it shares no memory with the supervisor, whatever [`speed_up`](crate::speed_up) allows. That changes only its speed.
     pub is_plain: bool,
+    /// Whether a program in a root runs below an init. Without one it has the id 1, adopts orphans, and ignores signals without a handler.
+    pub has_init: bool,
+    /// Whether its stdin, stdout and stderr answer as a terminal does. Their bytes stay as they are.
+    pub has_terminal: bool,
 }
 
 impl Start {
@@ -67,6 +86,8 @@ impl Start {
             limits: Limits::default(),
             network: None,
             is_plain: false,
+            has_init: false,
+            has_terminal: false,
         }
     }
 

@@ -6,15 +6,16 @@ use std::fmt::Write;
 use nix::libc;
 
 use super::Machine;
+use super::calls::Contexts;
+use super::cgroup;
 use super::clocks::{MILLISECOND, SECOND};
 use super::lookup::Special;
 use super::net::tables;
 use super::process::Process;
 use super::x86_64::PAGE_SIZE;
 
-pub(crate) const MEMORY_BYTES: u64 = 4 << 30;
 /// What each process is said to occupy. The truth depends on the machine's paging.
-const RESIDENT_BYTES: u64 = 32 << 20;
+pub(super) const RESIDENT_BYTES: u64 = 32 << 20;
 /// The unit of times in `/proc`.
 const TICK: u64 = 10 * MILLISECOND;
 
@@ -22,14 +23,14 @@ const MOUNTS: &str = "/dev/sda / ext4 rw 0 0\nproc /proc proc rw 0 0\n";
 const PROCESSOR: &str = "processor\t: 0\nvendor_id\t: netsplit\nmodel name\t: Simulated processor\ncpu MHz\t\t: 2000.000\n\
     physical id\t: 0\nsiblings\t: 1\ncore id\t\t: 0\ncpu cores\t: 1\nflags\t\t: fpu tsc cx8 cmov mmx fxsr sse sse2 lm\n\n";
 
-type Text = fn(&Machine) -> String;
+pub(super) type Text = fn(&Machine) -> String;
 
 #[rustfmt::skip]
 const OF_MACHINE: &[(&str, Text)] = &[
     ("proc/cpuinfo", |_| PROCESSOR.into()),
     ("proc/loadavg", |it| format!("0.00 0.00 0.00 1/1 {}\n", it.next_id - 1)),
-    ("proc/meminfo", |_| memory()),
-    ("proc/mounts", |_| MOUNTS.into()),
+    ("proc/meminfo", memory),
+    ("proc/mounts", mounts),
     ("proc/net/dev", |_| tables::DEVICES.into()),
     ("proc/net/route", |it| it.objects.sockets.route_table()),
     ("proc/net/tcp", |it| it.objects.sockets.ip_table(libc::AF_INET, libc::SOCK_STREAM)),
@@ -38,6 +39,7 @@ const OF_MACHINE: &[(&str, Text)] = &[
     ("proc/net/udp6", |it| it.objects.sockets.ip_table(libc::AF_INET6, libc::SOCK_DGRAM)),
     ("proc/net/unix", |it| it.objects.sockets.unix_table()),
     ("proc/stat", statistics),
+    ("proc/sys/fs/aio-max-nr", |_| format!("{}\n", Contexts::MOST_EVENTS)),
     ("proc/sys/fs/file-max", |_| "1048576\n".into()),
     ("proc/sys/kernel/hostname", |it| format!("{}\n", it.name)),
     ("proc/sys/kernel/osrelease", |_| "6.1.0\n".into()),
@@ -52,8 +54,12 @@ const OF_MACHINE: &[(&str, Text)] = &[
     ("sys/devices/system/cpu/present", |_| "0\n".into()),
 ];
 
-fn memory() -> String {
-    let all = MEMORY_BYTES >> 10;
+fn mounts(machine: &Machine) -> String {
+    machine.with_cgroup(MOUNTS, cgroup::MOUNT)
+}
+
+fn memory(machine: &Machine) -> String {
+    let all = machine.total_memory_bytes() >> 10;
     let sizes = [
         ("MemTotal", all),
         ("MemFree", all / 2),
@@ -74,11 +80,20 @@ fn statistics(machine: &Machine) -> String {
 }
 
 impl Machine {
+    fn machine_files(&self) -> impl Iterator<Item = &'static (&'static str, Text)> {
+        let of_cgroup = if self.has_cgroup() { cgroup::FILES } else { &[] };
+        OF_MACHINE.iter().chain(of_cgroup)
+    }
+
+    fn with_cgroup(&self, text: &str, line: &str) -> String {
+        [text, if self.has_cgroup() { line } else { "" }].concat()
+    }
+
     /// A file or directory of `/proc` or `/sys` that is of no process, by the names in its path. Only a guest on a network has these.
     pub(super) fn kernel_file(&self, names: &[&str]) -> Option<Special> {
         self.objects.sockets.network.as_ref()?;
         let path = names.join("/");
-        match OF_MACHINE.iter().find(|it| it.0 == path) {
+        match self.machine_files().find(|it| it.0 == path) {
             Some((_, text)) => Some(Special::Text(text(self).into_bytes().into())),
             None => (!self.kernel_files_in(&path).is_empty()).then_some(Special::Folder),
         }
@@ -102,8 +117,8 @@ impl Machine {
             return BTreeSet::new();
         }
         let below = |path: &'static str| path.strip_prefix(folder)?.strip_prefix('/');
-        let files = OF_MACHINE
-            .iter()
+        let files = self
+            .machine_files()
             .filter_map(|it| below(it.0)?.split('/').next());
         let processes = self.processes.iter().filter(|_| folder == "proc");
         (files.map(str::to_owned))
@@ -121,8 +136,9 @@ impl Machine {
         let (pages, kilobytes) = (RESIDENT_BYTES / PAGE_SIZE, RESIDENT_BYTES >> 10);
         Some(match file {
             "comm" => format!("{name}\n"),
-            "mounts" => MOUNTS.into(),
-            "mountinfo" => "1 1 0:1 / / rw - ext4 /dev/sda rw\n".into(),
+            "cgroup" if self.has_cgroup() => "0::/\n".into(),
+            "mounts" => mounts(self),
+            "mountinfo" => self.with_cgroup("1 1 0:1 / / rw - ext4 /dev/sda rw\n", cgroup::MOUNT_INFO),
             "stat" => format!(
                 "{id} ({name}) S {parent} {group} {group} 0 -1 0 0 0 0 0 0 0 0 0 20 0 {threads} 0 0 {RESIDENT_BYTES} {pages} {}{}\n",
                 libc::RLIM_INFINITY,

@@ -16,6 +16,7 @@ use super::executable::{is_shim, programs_named};
 use super::failure::{Result, fail};
 use super::objects::{Device, Kind, ObjectId};
 use super::overlay::Real;
+use super::process::INIT;
 
 const MOST_LINKS: u32 = 40;
 /// The path by which the kernel executes a file of the node's own, so that its real path stays unknown.
@@ -230,6 +231,9 @@ impl Machine {
             Some(text) if real.as_ref().is_none_or(|it| !it.is_own) => {
                 Entry::Special(Special::Text(text.clone()))
             }
+            None if real.is_none() && self.is_rooted && path == Path::new("/.dockerenv") => {
+                Entry::Special(Special::Text(Rc::default()))
+            }
             _ => real.map_or(Entry::Free, Entry::Real),
         })
     }
@@ -267,6 +271,9 @@ impl Machine {
             ["dev", "null"] => Special::Device(Device::Null),
             ["dev", "zero"] => Special::Device(Device::Zero),
             ["dev", "random" | "urandom"] => Special::Device(Device::Random),
+            ["dev", "ptmx"] => Special::Device(Device::Multiplexer),
+            ["dev", "pts"] => Special::Folder,
+            ["dev", "pts", name] => Special::Device(Device::Terminal(self.objects.slave_named(name)?)),
             ["dev", "netsplit"] => Special::Folder,
             ["dev", "netsplit", "sdk.jsonl"] => Special::Device(Device::Report(0)),
             ["dev", "netsplit", "history.jsonl"] => Special::Device(Device::Report(1)),
@@ -286,9 +293,10 @@ impl Machine {
 
     /// The index of the process that has this name in `/proc`.
     pub(super) fn process_index(&self, name: &str) -> Option<usize> {
-        self.processes
-            .iter()
-            .position(|it| name.parse() == Ok(it.id))
+        // The init of a container is no process here. It has the descriptors of the program that it starts.
+        let id = name.parse().ok()?;
+        let id = if id == INIT && self.is_rooted { self.first_id } else { id };
+        self.processes.iter().position(|it| it.id == id)
     }
 
     /// What is below the directory of a process in `/proc`.
@@ -304,6 +312,7 @@ impl Machine {
                     Kind::File(file) if self.overlay.can_reopen(file) => {
                         Special::Link(file.path.clone())
                     }
+                    Kind::Device(Device::Terminal(end)) if !end.is_master => Special::Link(end.path().into()),
                     _ => Special::Object(id),
                 }
             }

@@ -24,7 +24,7 @@ use super::net::{SERVER_USER, system_files};
 use super::objects::{Device, Kind, Objects, STDIN};
 use super::overlay::Overlay;
 use super::pace::Processor;
-use super::process::{Exit, INIT, Id, Pending, Process, Thread, Zombie, all_threads, first_id};
+use super::process::{Exit, INIT, Id, Pending, Process, Thread, Zombie, all_threads, first_ids};
 use super::random::{Digest, Random};
 use super::refusals::Refusals;
 use super::schedule::Scheduler;
@@ -183,9 +183,9 @@ impl Machine {
         directory: &Directory,
         seed: u64,
     ) -> Result<Self, StartError> {
-        let (is_go, first_id) = (
+        let (is_go, [first_id, next_id]) = (
             matches!(executable.language, Language::Go(_)),
-            first_id(start.life, seed),
+            first_ids(start, executable.owner.is_some(), seed),
         );
         let owner = match start.network {
             Some(_) => [SERVER_USER; 2],
@@ -205,7 +205,7 @@ impl Machine {
             processes: vec![process],
             zombies: Vec::new(),
             current: (0, 0),
-            next_id: first_id + 1,
+            next_id,
             first_id,
             commands: BTreeMap::new(),
             crashes: Vec::new(),
@@ -244,6 +244,9 @@ impl Machine {
         directory.ledger().mounts.shared_changes.clear();
         machine.lead_to(executable);
         machine.open_stdio()?;
+        if start.has_terminal {
+            machine.attach_console();
+        }
         machine.enter(invocation)?;
         Ok(machine)
     }
@@ -464,7 +467,7 @@ impl Machine {
 
     pub(crate) fn signal(&mut self, number: i32) {
         if let Some(first) = self.processes.first_mut() {
-            first.send(Pending::new(number, libc::SI_USER, INIT, 0));
+            first.send(Pending::new(number, libc::SI_USER, first.parent, 0));
         }
     }
 

@@ -2,6 +2,8 @@
 
 mod affinity;
 mod calls;
+mod cgroup;
+mod clock_loops;
 mod clocks;
 mod disk;
 mod elf;
@@ -35,6 +37,7 @@ mod sdk;
 mod shortage;
 mod stdio;
 mod templates;
+mod terminal;
 mod tracee;
 mod visits;
 mod waits;

@@ -9,11 +9,12 @@ use std::rc::Rc;
 use nix::errno::Errno;
 use nix::libc;
 
-use super::calls::{Lock, Owner};
+use super::calls::{Contexts, Lock, Owner};
 use super::clocks::{NEVER, Timer};
 use super::failure::Result;
 use super::net::{SocketId, Sockets};
 use super::overlay::OpenFile;
+use super::terminal::{End, Terminal};
 
 /// Ids are never used twice.
 pub(crate) type ObjectId = u64;
@@ -22,6 +23,8 @@ pub(crate) type PipeId = u64;
 /// The pipe that the caller feeds.
 pub(crate) const STDIN: PipeId = 0;
 pub(crate) const PIPE_CAPACITY: usize = 65_536;
+/// The greatest count of an `eventfd`.
+pub(crate) const FULL_EVENT: u64 = u64::MAX - 1;
 
 /// Events, with the values that `poll` and `epoll` share.
 pub(crate) const READABLE: u32 = libc::EPOLLIN as u32;
@@ -54,7 +57,8 @@ pub(crate) enum Kind {
     Event {
         count: u64,
         is_semaphore: bool,
-        writes: u64,
+        /// How often it has been written, or read while it was full.
+        changes: u64,
     },
     /// Its state is in [`Objects::timers`].
     Timer,
@@ -81,6 +85,9 @@ pub(crate) enum Device {
     Random,
     /// The file for assertions (0) or for a history (1).
     Report(usize),
+    /// `/dev/ptmx`. What is opened there is the master of a new terminal.
+    Multiplexer,
+    Terminal(End),
 }
 
 pub(crate) type Interests = BTreeMap<(i32, ObjectId), Interest>;
@@ -111,6 +118,14 @@ pub(crate) struct Pipe {
     pub(crate) departures: u64,
     /// Whether bytes may be in the kernel's pipe, from which the guest reads without a stop.
     pub(crate) has_direct_bytes: bool,
+    /// The capacity that the guest has set.
+    pub(crate) size: Option<usize>,
+}
+
+impl Pipe {
+    pub(crate) fn capacity(&self) -> usize {
+        self.size.unwrap_or(PIPE_CAPACITY)
+    }
 }
 
 /// The events that an object has, and a number that grows whenever something happens to it.
@@ -128,6 +143,11 @@ pub(crate) struct Objects {
     pub(crate) named_pipes: BTreeMap<u64, PipeId>,
     pub(crate) timers: BTreeMap<ObjectId, Timer>,
     pub(crate) sockets: Sockets,
+    pub(crate) contexts: Contexts,
+    /// By their numbers in `/dev/pts`.
+    pub(crate) terminals: BTreeMap<u32, Terminal>,
+    /// The guest's stdin, stdout and stderr, if they stand for the terminal 0.
+    pub(crate) console: Vec<ObjectId>,
     pub(crate) locks: Vec<Lock>,
     /// How often a lock has been given up.
     pub(crate) unlocks: u64,
@@ -138,7 +158,7 @@ pub(crate) struct Objects {
     next_id: u64,
 }
 
-fn when(condition: bool, events: u32) -> u32 {
+pub(crate) fn when(condition: bool, events: u32) -> u32 {
     if condition { events } else { 0 }
 }
 
@@ -260,6 +280,7 @@ impl Objects {
                     self.release(passed);
                 }
             }
+            Some(Kind::Device(Device::Terminal(end))) => self.close_terminal(end),
             _ => drop(self.unlock(|it| [Owner::Object(id), Owner::Flock(id)].contains(&it.owner))),
         }
         self.timers.remove(&id);
@@ -312,10 +333,11 @@ impl Objects {
                 events: WRITABLE,
                 version: 0,
             },
-            Kind::Event { count, writes, .. } => Readiness {
-                events: when(*count > 0, READABLE) | WRITABLE,
-                version: *writes,
+            Kind::Event { count, changes, .. } => Readiness {
+                events: when(*count > 0, READABLE) | when(*count < FULL_EVENT, WRITABLE),
+                version: *changes,
             },
+            Kind::Device(Device::Terminal(end)) => self.terminal_readiness(*end),
             Kind::Timer => {
                 let next = self.timers.get(&id).map_or(NEVER, |timer| timer.next);
                 Readiness {
@@ -356,7 +378,7 @@ impl Objects {
         }
         if let Some(pipe) = outgoing.and_then(|id| self.pipes.get(&id)) {
             readiness.version += pipe.departures;
-            readiness.events |= when(pipe.bytes.len() < PIPE_CAPACITY, WRITABLE);
+            readiness.events |= when(pipe.bytes.len() < pipe.capacity(), WRITABLE);
         }
         readiness.events |= match (incoming.is_some_and(is_over), outgoing.is_some_and(is_over)) {
             (true, _) => HUNG_UP,

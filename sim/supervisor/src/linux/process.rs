@@ -4,27 +4,38 @@ use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::path::PathBuf;
 
-use super::clocks::{Deadline, Timer};
+use super::clock_loops::Readings;
+use super::clocks::{Deadline, NEVER, Timer};
 use super::failure::Result;
 use super::ids::Ids;
 use super::missing::Search;
 use super::objects::ObjectId;
+use super::pace::CALL_NS;
 use super::random::Random;
 use super::stdio::Wiring;
 use super::tracee::Tracee;
 use super::x86_64::{Registers, SignalInfo, Vectors};
-use crate::{CommandId, SyncId};
+use crate::{CommandId, Start, SyncId};
 
 /// The id of a process or thread, as the guest sees it.
 pub(crate) type Id = i32;
 
-/// The id of the first process in a life of a node. That of a later life is far from all that the lives before it have had.
-pub(crate) fn first_id(life: u32, seed: u64) -> Id {
-    let drawn = Random::keyed(seed, "process id").below(1000) * u64::from(life > 0);
-    (1000 + (u64::from(life) * 20_000 + drawn) % 4_000_000) as Id
-}
-/// The parent of the first process, and of orphans. It does not exist.
+/// The parent of orphans. It is the first process of a container without an init, and does not exist in other guests.
 pub(crate) const INIT: Id = 1;
+/// Docker's runtime uses up the ids between these two.
+const AFTER_INIT: Id = 7;
+
+/// The ids of the first process in a life of a node, and of the next one. A container begins alike in each life. On a machine, those of a
+/// later life are far from all that the lives before it have had.
+pub(crate) fn first_ids(start: &Start, is_rooted: bool, seed: u64) -> [Id; 2] {
+    let drawn = Random::keyed(seed, "process id").below(1000) * u64::from(start.life > 0);
+    let first = match is_rooted {
+        true if !start.has_init => return [INIT, AFTER_INIT],
+        true => AFTER_INIT,
+        false => (1000 + (u64::from(start.life) * 20_000 + drawn) % 4_000_000) as Id,
+    };
+    [first, first + 1]
+}
 
 #[derive(Clone)]
 pub(crate) struct Process {
@@ -68,8 +79,9 @@ pub(crate) struct Process {
     pub(crate) attachments: BTreeMap<u64, i32>,
     /// The signal that it gets when its parent ends, or 0.
     pub(crate) orphan_signal: i32,
-    /// How often it has stopped, which stands for its processor time.
+    /// How often it has stopped, and how long its threads were held in loops. These stand for its processor time.
     pub(crate) stops: u64,
+    pub(crate) held_ns: u64,
 }
 
 #[derive(Clone, Copy)]
@@ -106,6 +118,8 @@ pub(crate) struct Pending {
 pub(crate) struct SignalTimer {
     pub(crate) timer: Timer,
     pub(crate) sends: Option<Pending>,
+    /// Whether its times are processor time of its process.
+    pub(crate) counts_usage: bool,
 }
 
 #[derive(Clone)]
@@ -124,6 +138,8 @@ pub(crate) struct Thread {
     pub(crate) written: usize,
     /// How often it has asked in vain since it last waited.
     pub(crate) polls: u32,
+    pub(crate) readings: Readings,
+    pub(crate) niceness: i32,
     pub(crate) mask: u64,
     /// The mask to go back to, while a call such as `ppoll` has set another.
     pub(crate) saved_mask: Option<u64>,
@@ -157,6 +173,8 @@ pub(crate) enum Reason {
     Change(ObjectId, u64),
     /// More locks have been given up than so many. The call is then made again.
     Lock(u64),
+    /// More asynchronous requests have ended than so many. The call is then made again.
+    Completion(u64),
     /// The caller ends this sync. The call then returns `result`, unless the open file has an error to report.
     Sync {
         id: SyncId,
@@ -199,6 +217,8 @@ impl Thread {
             robust_list: 0,
             written: 0,
             polls: 0,
+            readings: Readings::default(),
+            niceness: 0,
             mask,
             saved_mask: None,
             signal_stack: NO_SIGNAL_STACK,
@@ -230,12 +250,13 @@ impl Process {
     ) -> Self {
         Self {
             id,
-            parent: INIT,
+            parent: if id == INIT { 0 } else { INIT },
             group: id,
             command: None,
             search: None,
             ids: Ids::of(owner),
             stops: 0,
+            held_ns: 0,
             tracee,
             threads: Vec::new(),
             loaded: None,
@@ -257,6 +278,29 @@ impl Process {
             mapped: None,
             attachments: BTreeMap::new(),
             orphan_signal: 0,
+        }
+    }
+
+    /// What it is said to have used. Its threads and other processes are told the same.
+    pub(crate) fn processor_time(&self) -> u64 {
+        self.stops * CALL_NS + self.held_ns
+    }
+
+    /// When its timers expire if it does not run.
+    pub(crate) fn next_expiries(&self) -> impl Iterator<Item = u64> {
+        self.timers.values().map(|entry| match entry.timer.next {
+            next if !entry.counts_usage => next,
+            next if next <= self.processor_time() => 0,
+            _ => NEVER,
+        })
+    }
+
+    /// The process that learns of its end. The first process of a container does not learn of commands and their orphans: the caller
+    /// kills these at will, and PostgreSQL takes any child that dies for a crash.
+    pub(crate) fn waiting_parent(&self) -> Id {
+        match (self.parent, self.command) {
+            (INIT, Some(_)) => 0,
+            (parent, _) => parent,
         }
     }
 

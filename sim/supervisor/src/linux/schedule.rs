@@ -5,6 +5,7 @@ use nix::sys::signal::Signal;
 
 use super::Machine;
 use super::calls::Outcome;
+use super::clock_loops::Readings;
 use super::clocks::{Deadline, MILLISECOND, NEVER};
 use super::failure::{Failure, Result};
 use super::objects::{BROKEN, HUNG_UP};
@@ -100,6 +101,7 @@ impl Machine {
         self.pump_stdin();
         self.notice_input();
         while self.ending.is_none() {
+            self.complete_requests();
             runnable.clear();
             for (index, process) in self.processes.iter().enumerate() {
                 let threads = process.threads.iter().enumerate();
@@ -170,6 +172,7 @@ impl Machine {
                 }),
                 Reason::Change(id, seen) => self.objects.readiness(*id, now).version != *seen,
                 Reason::Lock(seen) => self.objects.unlocks != *seen,
+                Reason::Completion(seen) => self.objects.contexts.completions != *seen,
                 Reason::Partner { end, seen, .. } => self.objects.partners(*end) != *seen,
                 Reason::Signal(set) => process.pending_for(thread, *set).is_some(),
                 Reason::Held
@@ -191,8 +194,8 @@ impl Machine {
         let signals = self
             .processes
             .iter()
-            .flat_map(|process| process.timers.values())
-            .map(|timer| timer.timer.next.max(now + 1));
+            .flat_map(Process::next_expiries)
+            .map(|next| next.max(now + 1));
         let descriptors = self
             .objects
             .timers
@@ -260,6 +263,7 @@ impl Machine {
             Reason::Ready(_)
             | Reason::Change(..)
             | Reason::Lock(_)
+            | Reason::Completion(_)
             | Reason::Child
             | Reason::Signal(_) => self.answer(Some(deadline))?,
         })
@@ -288,8 +292,13 @@ impl Machine {
         self.stops >= last_stop || self.scheduler.order.once_in(self.scheduler.switch_rarity)
     }
 
-    /// Keeps the current thread from running for a millisecond.
+    pub(super) fn hold_after_call(&mut self) {
+        self.thread_mut().polls = MOST_POLLS + 1;
+    }
+
+    /// Keeps the current thread from running for a millisecond, in which it is said to have used the processor.
     fn hold(&mut self) {
+        self.process_mut().held_ns += MILLISECOND;
         self.block(Reason::Held, Deadline::at(self.clocks.now + MILLISECOND));
         // One that goes on polling is held again soon.
         self.thread_mut().polls = MOST_POLLS - 4;
@@ -299,6 +308,9 @@ impl Machine {
         let since = self.clocks.now;
         let waits_really = deadline.at > since;
         let thread = self.thread_mut();
+        if waits_really && reason != Reason::Held {
+            thread.readings = Readings::default();
+        }
         thread.wait = Some(Wait {
             reason,
             deadline,
@@ -453,6 +465,9 @@ impl Machine {
         };
         let cycles = self.read_clock()?.wrapping_mul(2);
         instruction.complete(&mut self.thread_mut().registers, cycles);
-        self.continue_anywhere()
+        match self.count_reading() {
+            true => self.hold_anywhere(),
+            false => Ok(Outcome::Continue),
+        }
     }
 }

@@ -7,7 +7,7 @@ use nix::libc;
 use super::Machine;
 use super::clocks::{MILLISECOND, NEVER};
 use super::net::{Address, Socket, State};
-use super::objects::{Kind, ObjectId, PipeId, READABLE};
+use super::objects::{Device, Kind, ObjectId, PipeId, READABLE};
 use super::process::{Process, Reason, Thread, Wait};
 use crate::CommandId;
 
@@ -118,6 +118,7 @@ impl Machine {
             Reason::Sync { file: Some(id), .. } => {
                 format!("waits for the sync of {}", self.object_text(process, *id))
             }
+            Reason::Completion(_) => "waits for asynchronous requests (AIO)".to_owned(),
             Reason::Partner { .. } => "waits for the other end of a named pipe".to_owned(),
             Reason::Child | Reason::Vfork(_) => self.children_text(process),
             Reason::Change(id, _) => self.transfer_text(process, *id, READABLE),
@@ -143,7 +144,7 @@ impl Machine {
     }
 
     fn children_text(&self, process: &Process) -> String {
-        let children = self.processes.iter().filter(|it| it.parent == process.id);
+        let children = self.processes.iter().filter(|it| it.waiting_parent() == process.id);
         let names = Vec::from_iter(children.map(|it| format!("`{}`", plain_name(&it.name))));
         match names.len() {
             0 => "waits for a child".to_owned(),
@@ -202,6 +203,7 @@ impl Machine {
             Kind::Event { .. } => "an event (eventfd)".to_owned(),
             Kind::Timer => "a timer (timerfd)".to_owned(),
             Kind::Output(_) => "its output".to_owned(),
+            Kind::Device(Device::Terminal(_)) => "a terminal".to_owned(),
             Kind::Epoll(_) | Kind::Device(_) | Kind::Text { .. } => "a file".to_owned(),
         }
     }

@@ -1,9 +1,19 @@
 //! The supervisor as its callers use it. The guests are the probe and scripts for `/bin/sh`.
 
 #[cfg(supervised)]
+mod aio;
+#[cfg(supervised)]
+mod caller;
+#[cfg(supervised)]
 mod calls;
 #[cfg(supervised)]
+mod clock_loops;
+#[cfg(supervised)]
 mod confinement;
+#[cfg(supervised)]
+mod container;
+#[cfg(supervised)]
+mod descriptors;
 #[cfg(supervised)]
 mod diagnosis;
 #[cfg(supervised)]

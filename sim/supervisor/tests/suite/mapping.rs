@@ -108,6 +108,11 @@ pub(crate) fn program(acts: &[Act]) -> Vec<u8> {
         });
     }
     code.extend(exit);
+    executable(code)
+}
+
+/// The file of a static executable with this machine code.
+pub(crate) fn executable(code: Vec<u8>) -> Vec<u8> {
     let (base, start) = (u64::from(BASE), u64::from(HEADERS) + NAME.len() as u64);
     let size = start + code.len() as u64;
     let header = [

@@ -9,7 +9,7 @@ use super::{Answer, DONE, has, value};
 use crate::linux::Machine;
 use crate::linux::disk::Disk;
 use crate::linux::failure::{Result, fail};
-use crate::linux::objects::{Kind, Object, ObjectId, PIPE_CAPACITY};
+use crate::linux::objects::{Kind, Object, ObjectId};
 use crate::linux::overlay::OpenFile;
 use crate::linux::process::Descriptor;
 
@@ -145,7 +145,7 @@ impl Machine {
         let kind = Kind::Event {
             count: u64::from(count as u32),
             is_semaphore: flags & libc::EFD_SEMAPHORE != 0,
-            writes: 0,
+            changes: 0,
         };
         value(self.open(kind, libc::O_RDWR | flags & !libc::EFD_SEMAPHORE)?)
     }
@@ -178,7 +178,8 @@ impl Machine {
             }
             // No object ever sends SIGIO.
             libc::F_SETOWN | libc::F_GETOWN => DONE,
-            libc::F_GETPIPE_SZ | libc::F_SETPIPE_SZ => value(PIPE_CAPACITY),
+            libc::F_GETPIPE_SZ => self.size_pipe(id, None),
+            libc::F_SETPIPE_SZ => self.size_pipe(id, Some(argument as u32)),
             _ => self.refuse_as(format!("fcntl {command}"), Errno::EINVAL),
         }
     }
@@ -223,7 +224,10 @@ impl Machine {
             (libc::SIOCGIFNAME..=libc::SIOCGIFINDEX, Kind::Socket(_)) => {
                 self.interface_control(command, address)
             }
-            // Linux too refuses these, since no descriptor is a terminal.
+            _ if let Some(end) = self.objects.terminal_end(self.object_id(number)?) => {
+                self.control_terminal(end, command, address)
+            }
+            // Linux too refuses these for what is no terminal.
             _ if (command >> 8) as u8 == b'T' => fail(Errno::ENOTTY),
             _ => self.refuse_as(format!("ioctl {command:#x}"), Errno::ENOTTY),
         }

@@ -250,11 +250,12 @@ impl Machine {
         if self.newest_binary == binary {
             self.note_code(&binary);
         }
-        self.current.1 = 0;
         let process = &mut self.processes[self.current.0];
+        let caller = process.threads.get(std::mem::take(&mut self.current.1));
+        let niceness = caller.map_or(0, |thread| thread.niceness);
         process.binary.clone_from(&self.newest_binary);
         process.is_go = elf.as_ref().is_some_and(|elf| elf.go_version().is_some());
-        process.threads = vec![Thread::new(process.id, registers, mask)];
+        process.threads = vec![Thread { niceness, ..Thread::new(process.id, registers, mask) }];
         (process.loaded, process.published, process.mapped) = (Some(process.id), None, None);
         process
             .pending
@@ -262,7 +263,8 @@ impl Machine {
             .for_each(|pending| pending.thread = None);
         process.attachments.clear();
         process.ids.keeps_privileges = false;
-        process.timers.retain(|id, _| *id == ALARM);
+        process.timers.retain(|id, _| *id <= ALARM);
+        self.objects.forget_contexts(process.id);
         for (_, descriptor) in process
             .descriptors
             .extract_if(.., |_, descriptor| descriptor.close_on_exec)

@@ -188,7 +188,7 @@ impl Machine {
                 }
                 Kind::File(file)
             }
-            Entry::Special(Special::Device(device)) => Kind::Device(*device),
+            Entry::Special(Special::Device(device)) => self.open_device(*device)?,
             Entry::Special(Special::Object(id)) => {
                 return value(self.install(*id, 0, is_set(libc::O_CLOEXEC))?);
             }

@@ -1,5 +1,6 @@
 //! Answers system calls. The [`table`] says what happens to each, and the other modules have its handlers, by subject.
 
+mod aio;
 mod arguments;
 mod copies;
 mod descriptors;
@@ -11,6 +12,7 @@ mod locks;
 mod memory;
 mod pipes;
 mod poll;
+mod priority;
 mod processes;
 mod rooted;
 mod row;
@@ -21,6 +23,7 @@ mod status;
 mod syncs;
 mod system;
 mod table;
+mod terminals;
 mod time;
 mod trace;
 mod transfer;
@@ -37,6 +40,7 @@ use super::refusals::Caller;
 use super::x86_64::{Call, SYS_CLOCK_POLLED};
 use row::{Mark, Row, Subject, call_name};
 
+pub(super) use aio::Contexts;
 pub(super) use locks::{Lock, Owner};
 pub(super) use row::Treatment;
 pub(crate) use row::table_of_calls;
@@ -107,7 +111,7 @@ impl Machine {
         if row.marks.contains(&Mark::Prepares) {
             self.refusals.on_preparation(caller);
         }
-        if let Subject::Files | Subject::Status | Subject::Syncs | Subject::Memory = row.subject {
+        if let Subject::Files | Subject::Status | Subject::Syncs | Subject::Aio | Subject::Memory = row.subject {
             netsplit_raw::go_home();
             self.free_orphans();
         }

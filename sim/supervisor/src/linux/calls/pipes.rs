@@ -12,8 +12,32 @@ use crate::linux::failure::fail;
 use crate::linux::objects::{Kind, ObjectId, PIPE_CAPACITY, PipeId, WRITABLE};
 use crate::linux::overlay::Real;
 use crate::linux::process::{Pending, Reason};
+use crate::linux::x86_64::PAGE_SIZE;
+
+/// The default of `/proc/sys/fs/pipe-max-size`.
+const MOST_PIPE_BYTES: usize = 1 << 20;
 
 impl Machine {
+    /// Returns the capacity of a pipe, after it has set that to at least the `wanted` bytes.
+    pub(super) fn size_pipe(&mut self, id: ObjectId, wanted: Option<u32>) -> Answer {
+        let pipe = match self.objects.get(id)?.kind {
+            Kind::Stream { incoming, outgoing } => incoming.or(outgoing).ok_or(Errno::EBADF)?,
+            Kind::Output(_) => return value(PIPE_CAPACITY),
+            _ => return fail(Errno::EBADF),
+        };
+        let pipe = self.objects.pipe(pipe);
+        if let Some(wanted) = wanted {
+            pipe.size = match u64::from(wanted).max(PAGE_SIZE).next_power_of_two() as usize {
+                _ if wanted > 1 << 31 => return fail(Errno::EINVAL),
+                size if size > MOST_PIPE_BYTES => return fail(Errno::EPERM),
+                size if size < pipe.bytes.len() => return fail(Errno::EBUSY),
+                size => Some(size),
+            };
+            pipe.departures += 1;
+        }
+        value(pipe.capacity())
+    }
+
     pub(super) fn pipe(&mut self, address: u64, flags: i32) -> Answer {
         let pipe = Some(self.objects.add_pipe());
         let end = |incoming, outgoing| Kind::Stream { incoming, outgoing };
@@ -80,14 +104,14 @@ impl Machine {
 
     pub(super) fn drain_pipe(&mut self, id: PipeId, length: usize) {
         let pipe = self.objects.pipe(id);
-        pipe.departures += u64::from(pipe.bytes.len() >= PIPE_CAPACITY);
+        pipe.departures += u64::from(pipe.bytes.len() >= pipe.capacity());
         pipe.bytes.drain(..length);
     }
 
     /// Writes what fits. So many bytes as Linux writes at once do so if one does.
     pub(super) fn write_pipe(&mut self, id: ObjectId, pipe: PipeId, bytes: &[u8]) -> Answer {
         let pipe = self.objects.pipe(pipe);
-        let room = PIPE_CAPACITY.saturating_sub(pipe.bytes.len());
+        let room = pipe.capacity().saturating_sub(pipe.bytes.len());
         match room {
             _ if bytes.is_empty() => return value(0),
             _ if pipe.readers == 0 => return self.broken_pipe(),

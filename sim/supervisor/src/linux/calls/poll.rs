@@ -9,7 +9,7 @@ use crate::linux::Machine;
 use crate::linux::clocks::Deadline;
 use crate::linux::failure::{Result, fail};
 use crate::linux::objects::{
-    BROKEN, HUNG_UP, Interest, Interests, Kind, ObjectId, READABLE, WRITABLE,
+    BROKEN, Device, HUNG_UP, Interest, Interests, Kind, ObjectId, READABLE, WRITABLE,
 };
 use crate::linux::process::Reason;
 
@@ -60,7 +60,7 @@ impl Machine {
         if matches!(
             kind,
             Kind::Device(_) | Kind::File(_) | Kind::Folder { .. } | Kind::Text { .. }
-        ) {
+        ) && !matches!(kind, Kind::Device(Device::Terminal(_))) {
             return fail(Errno::EPERM);
         }
         match (operation, self.interests(id)?.contains_key(&key)) {

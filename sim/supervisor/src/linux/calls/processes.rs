@@ -12,7 +12,7 @@ use crate::linux::Machine;
 use crate::linux::clocks::Deadline;
 use crate::linux::failure::{Result, fail};
 use crate::linux::missing::Search;
-use crate::linux::process::{Exit, Id, Pending, Process, Reason, Thread, Zombie, all_threads};
+use crate::linux::process::{Exit, INIT, Id, Pending, Process, Reason, Thread, Zombie, all_threads};
 use crate::linux::tracee::bytes_of;
 use crate::linux::waits::plain_name;
 use crate::{Crash, Ending};
@@ -110,6 +110,7 @@ impl Machine {
             .registers
             .for_child(stack, has(flags, libc::CLONE_SETTLS).then_some(storage));
         let mut thread = Thread::new(id, registers, self.thread().mask);
+        thread.niceness = self.thread().niceness;
         thread.exit_word = if has(flags, libc::CLONE_CHILD_CLEARTID) {
             child_word
         } else {
@@ -154,6 +155,7 @@ impl Machine {
             timers: BTreeMap::new(),
             orphan_signal: 0,
             stops: 0,
+            held_ns: 0,
             published: None,
             ..parent.clone()
         };
@@ -204,10 +206,11 @@ impl Machine {
     pub(in crate::linux) fn end_process(&mut self, exit: Exit) -> Answer {
         self.release_robust_futexes(..);
         self.note_end(exit);
+        let parent = self.process().waiting_parent();
         let Process {
             id,
-            parent,
             group,
+            command,
             descriptors,
             ..
         } = self.processes.remove(self.current.0);
@@ -230,36 +233,35 @@ impl Machine {
         // Those who wait for a futex of its threads look again.
         self.objects.unlocks += 1;
         self.release_parent(id);
-        self.zombies.retain(|zombie| zombie.parent != id);
+        self.objects.forget_contexts(id);
         self.processes
             .iter_mut()
             .filter(|process| process.parent == id)
             .for_each(Process::lose_parent);
-        if let Some(process) = self
-            .processes
-            .iter_mut()
-            .find(|process| process.id == parent)
-        {
-            let zombie = Zombie {
-                id,
-                parent,
-                group,
-                exit,
-            };
-            let action = action(&process.tracee, libc::SIGCHLD)?;
-            if action.handler != IGNORE && !has(action.flags, libc::SA_NOCLDWAIT) {
-                self.zombies.push(zombie);
-            }
-            process.send(zombie.notice());
-            let waits = process
-                .threads
-                .iter_mut()
-                .filter_map(|thread| thread.wait.as_mut());
-            waits
-                .filter(|wait| wait.reason == Reason::Child)
-                .for_each(|wait| wait.deadline.at = 0);
+        let orphans = Vec::from_iter(self.zombies.extract_if(.., |zombie| zombie.parent == id));
+        for orphan in orphans.into_iter().filter(|_| command.is_none()) {
+            self.tell_parent(Zombie { parent: INIT, ..orphan })?;
         }
+        self.tell_parent(Zombie { id, parent, group, exit })?;
         Ok(Outcome::Gone)
+    }
+
+    /// Tells the parent of a process that has ended, if that exists.
+    fn tell_parent(&mut self, zombie: Zombie) -> Result<()> {
+        let mut processes = self.processes.iter_mut();
+        let Some(parent) = processes.find(|process| process.id == zombie.parent) else {
+            return Ok(());
+        };
+        let action = action(&parent.tracee, libc::SIGCHLD)?;
+        if action.handler != IGNORE && !has(action.flags, libc::SA_NOCLDWAIT) {
+            self.zombies.push(zombie);
+        }
+        parent.send(zombie.notice());
+        (parent.threads.iter_mut())
+            .filter_map(|thread| thread.wait.as_mut())
+            .filter(|wait| wait.reason == Reason::Child)
+            .for_each(|wait| wait.deadline.at = 0);
+        Ok(())
     }
 
     fn wait_for_child(
@@ -293,7 +295,7 @@ impl Machine {
         if !self
             .processes
             .iter()
-            .any(|process| is_meant(process.id, process.parent, process.group))
+            .any(|process| is_meant(process.id, process.waiting_parent(), process.group))
         {
             return fail(Errno::ECHILD);
         }

@@ -51,6 +51,7 @@ pub(super) enum Subject {
     Files,
     Status,
     Syncs,
+    Aio,
     Sockets,
     Time,
     Signals,
@@ -78,7 +79,7 @@ macro_rules! table {
     )*})* [$($other:ident)*]) => {
         pub(crate) static ROWS: &[Row] = &[
             $($(Row {
-                number: libc::$constant,
+                number: $constant,
                 constant: stringify!($constant),
                 subject: Subject::$subject,
                 arguments: &[$($kind),*],
@@ -87,7 +88,7 @@ macro_rules! table {
                 marks: &[$(Mark::$mark),*],
                 note: concat!($($note),*),
             },)*)*
-            $(Row::other(libc::$other, stringify!($other)),)*
+            $(Row::other($other, stringify!($other)),)*
         ];
     };
     (@treatment $machine:ident $request:ident $names:tt: $treatment:expr) => { $treatment };

@@ -7,11 +7,12 @@ use nix::sys::signal::Signal;
 use super::row::{Mark, Row};
 use super::time::time_bytes;
 use super::{Answer, DONE, Outcome, Request, has, value};
+use crate::Crash;
 use crate::linux::Machine;
 use crate::linux::clocks::Deadline;
 use crate::linux::failure::{Failure, Result, fail};
 use crate::linux::objects::Kind;
-use crate::linux::process::{Exit, Id, NO_SIGNAL_STACK, Pending, Process, Reason, signal_bit};
+use crate::linux::process::{Exit, INIT, Id, NO_SIGNAL_STACK, Pending, Process, Reason, signal_bit};
 use crate::linux::tracee::{Tracee, bytes_of};
 use crate::linux::x86_64::{Frame, SCRATCH, SignalInfo};
 
@@ -47,6 +48,12 @@ fn is_harmless(signal: i32) -> bool {
     )
 }
 
+/// Whether a signal without a handler ends the process with the id 1, which ignores nearly all. On Linux it survives its own `abort`
+/// too, and the C library then causes a fault. That is a crash as well, whose signal would hide the cause.
+fn ends_init(signal: i32, info: &SignalInfo) -> bool {
+    signal == libc::SIGKILL || Crash::is_fatal(signal) && info[1] as i32 == libc::SI_TKILL
+}
+
 impl Machine {
     pub(super) fn leave_handler(&mut self) -> Answer {
         let Ok((registers, mask)) = self.tracee().pop_frame(self.thread().registers) else {
@@ -69,6 +76,14 @@ impl Machine {
             self.thread_mut().mask = mask & !UNBLOCKABLE;
         }
         self.tell_optional(old, &before.to_le_bytes())
+    }
+
+    /// The address of a mask, from that of the pair of it and its size. Both may be null.
+    pub(super) fn mask_behind(&self, pair: u64) -> Result<u64> {
+        match pair {
+            0 => Ok(0),
+            _ => Ok(self.tracee().read_words::<1>(pair)?[0]),
+        }
     }
 
     /// Gives the current thread the mask at `address` until its call returns.
@@ -145,9 +160,11 @@ impl Machine {
 
     pub(super) fn kill(&mut self, target: Id, signal: i32) -> Answer {
         let (sender, own_group) = (self.process().id, self.process().group);
+        // The init of a container is no process here. It would pass the signal on.
+        let target = if target == INIT && self.is_rooted { self.first_id } else { target };
         let is_meant = |id: Id, group: Id| match target {
             0 => group == own_group,
-            -1 => id != sender,
+            -1 => id != sender && id != INIT,
             1.. => id == target,
             _ => group == target.wrapping_neg(),
         };
@@ -182,7 +199,8 @@ impl Machine {
             .iter_mut()
             .filter(|process| is_meant(process))
         {
-            if pending.signal != 0 {
+            // No process of a container can kill its first one: see pid_namespaces(7).
+            if pending.signal != 0 && (process.id, pending.signal) != (INIT, libc::SIGKILL) {
                 process.send(pending.clone());
             }
             answer = DONE;
@@ -199,6 +217,7 @@ impl Machine {
             match action.handler {
                 IGNORE => {}
                 DEFAULT if is_harmless(signal) => {}
+                DEFAULT if self.process().id == INIT && !ends_init(signal, &info) => {}
                 DEFAULT => return self.end_process(Exit::Signal(signal)).map(|_| false),
                 _ => {
                     self.interrupt(&action);
@@ -260,7 +279,8 @@ impl Machine {
         );
         let may_restart = (is_transfer || is_open_wait) && wait.deadline == Deadline::NEVER;
         // The C library would take `EINTR` for the lock.
-        let must_restart = call.number == libc::SYS_futex && matches!(wait.reason, Reason::Lock(_));
+        let is_lock = call.number == libc::SYS_futex && matches!(wait.reason, Reason::Lock(_));
+        let must_restart = is_lock || call.number == libc::SYS_io_destroy;
         let restarts = must_restart || may_restart && has(action.flags, libc::SA_RESTART);
         let result = match std::mem::take(&mut self.thread_mut().written) {
             0 => (!restarts).then_some(-libc::EINTR as u64),

@@ -21,6 +21,7 @@ use crate::linux::objects::{Device, Kind, ObjectId};
 use crate::linux::overlay::modified_ns;
 use crate::linux::random::Digest;
 use crate::linux::sdk;
+use crate::linux::terminal::End;
 
 pub(super) const HERE: u64 = libc::AT_FDCWD as u64;
 const BLOCK: u64 = 4096;
@@ -56,10 +57,19 @@ impl Status {
             Device::Zero => 5,
             Device::Random => 9,
             Device::Report(index) => 20 + index as u64,
+            Device::Multiplexer | Device::Terminal(End { is_master: true, .. }) => 2,
+            Device::Terminal(end) => return Self::of_terminal(end.number.into()),
         };
         Self {
             device: [1, minor],
             ..Self::plain(FIRST_OBJECT_INODE - minor, libc::S_IFCHR | 0o666)
+        }
+    }
+
+    fn of_terminal(number: u64) -> Self {
+        Self {
+            device: [136, number],
+            ..Self::plain(FIRST_OBJECT_INODE / 2 + number, libc::S_IFCHR | 0o620)
         }
     }
 
@@ -216,6 +226,7 @@ impl Machine {
 
     pub(super) fn object_status(&mut self, id: ObjectId) -> Result<Status> {
         let mode = match &self.objects.get(id)?.kind {
+            _ if self.objects.console.contains(&id) => return Ok(Status::of_terminal(0)),
             Kind::File(open) => {
                 let (metadata, is_own) = (open.file.metadata()?, open.own.is_some());
                 let path = open.path.clone();
@@ -286,6 +297,7 @@ impl Machine {
             Kind::Stream { .. } | Kind::Output(_) => format!("pipe:[{inode}]"),
             Kind::File(open) => format!("{} (deleted)", open.path.display()),
             Kind::Device(Device::Null) => "/dev/null".to_owned(),
+            Kind::Device(Device::Multiplexer | Device::Terminal(_)) => "/dev/ptmx".to_owned(),
             Kind::Device(Device::Zero) => "/dev/zero".to_owned(),
             Kind::Device(Device::Random) => "/dev/urandom".to_owned(),
             Kind::Device(Device::Report(index)) => {

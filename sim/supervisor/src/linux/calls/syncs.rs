@@ -135,21 +135,27 @@ impl Machine {
         ))
     }
 
-    /// Lets the threads go on that wait for this sync or an earlier one.
+    /// Lets the threads and the asynchronous requests go on that wait for this sync or an earlier one.
     pub(crate) fn end_syncs(&mut self, last: SyncId, succeeded: bool) {
+        let mut contexts = std::mem::take(&mut self.objects.contexts);
+        let mut outcome = |file: Option<ObjectId>, result| {
+            let has_errors =
+                file.is_some_and(|it| has_new_errors(&mut self.objects, &self.overlay, it));
+            if succeeded && !has_errors {
+                result
+            } else {
+                -libc::EIO as u64
+            }
+        };
         for thread in all_threads(&mut self.processes) {
             if let Some(&Reason::Sync { id, file, result }) = thread.reason()
                 && id <= last
             {
-                let has_errors =
-                    file.is_some_and(|it| has_new_errors(&mut self.objects, &self.overlay, it));
-                thread.complete(if succeeded && !has_errors {
-                    result
-                } else {
-                    -libc::EIO as u64
-                });
+                thread.complete(outcome(file, result));
             }
         }
+        contexts.end_syncs(last, outcome);
+        self.objects.contexts = contexts;
     }
 
     /// `POSIX_FADV_DONTNEED`. A length of 0 means the rest of the file.

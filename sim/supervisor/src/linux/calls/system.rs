@@ -1,4 +1,4 @@
-//! What a guest learns of its machine: one processor, 4 GiB of memory, its own name, and entropy from the seed.
+//! What a guest learns of its machine: one processor, its memory, its own name, and entropy from the seed.
 
 use std::iter::repeat;
 
@@ -11,7 +11,6 @@ use crate::linux::Machine;
 use crate::linux::clocks::SECOND;
 use crate::linux::failure::fail;
 use crate::linux::ids::UNCHANGED;
-use crate::linux::kernel_files::MEMORY_BYTES;
 use crate::linux::launch::STACK_BYTES;
 use crate::linux::tracee::bytes_of;
 
@@ -36,8 +35,8 @@ impl Machine {
 
     #[rustfmt::skip]
     pub(super) fn tell_statistics(&self, address: u64) -> Answer {
-        let (uptime, processes, unit) = (self.clocks.now / SECOND, 1, 1);
-        self.tell(address, &[uptime, 0, 0, 0, MEMORY_BYTES, MEMORY_BYTES / 2, 0, 0, 0, 0, processes, 0, 0, unit])
+        let (uptime, memory, processes, unit) = (self.clocks.now / SECOND, self.total_memory_bytes(), 1, 1);
+        self.tell(address, &[uptime, 0, 0, 0, memory, memory / 2, 0, 0, 0, 0, processes, 0, 0, unit])
     }
 
     pub(super) fn tell_usage(&self, who: i32, address: u64) -> Answer {

@@ -10,8 +10,9 @@
 //! as `m` and the whole request as `call`. A call that is neither simulated nor expected stands at the end, with its name only.
 
 use nix::errno::Errno::{EINVAL, ENOSYS, EOPNOTSUPP, EPERM};
-use nix::libc::{self, *};
+use nix::libc::*;
 
+use super::aio::SYS_io_pgetevents;
 use super::arguments::Argument::*;
 use super::arguments::*;
 use super::files::permit;
@@ -21,11 +22,9 @@ use super::status::HERE;
 use super::time::{MICROSECOND, is_wall, time_bytes};
 use super::watches::Change;
 use super::{DONE, FOR_EVER, has, value};
-use crate::linux::clocks::MILLISECOND;
 use crate::linux::disk::WHOLE;
 use crate::linux::overlay::Content;
 use crate::linux::process::{Exit, Id};
-use crate::linux::tracee::bytes_of;
 use crate::linux::x86_64::filter::{ALWAYS, MAPPING_KIND, bits, is};
 
 table! { |m, call|
@@ -64,9 +63,9 @@ table! { |m, call|
         SYS_eventfd(Int count) Prepares => m.event(count, 0);
         SYS_eventfd2(Int count, FD_FLAGS flags) Prepares => m.event(count, flags as i32);
         SYS_flock(Fd fd, FLOCK operation) => m.flock(fd, operation);
-        /// Duplicates, flags, and locks between the guest's processes. Locks report no deadlock, and nothing sends `SIGIO`.
+        /// Duplicates, flags, sizes of pipes, and locks between the guest's processes. Locks report no deadlock, and nothing sends `SIGIO`.
         SYS_fcntl(Fd fd, FCNTL command, Ptr argument) => m.control(fd, command as i32, argument);
-        /// Flags, unread and unsent bytes, and network interfaces. No descriptor is a terminal.
+        /// Flags, unread and unsent bytes, network interfaces, and pseudoterminals. These have no job control, no `SIGHUP` and no `VTIME`.
         SYS_ioctl(Fd fd, IOCTL command, Ptr argument) => m.device_control(fd, u64::from(command as u32), argument);
     }
     Waits {
@@ -81,7 +80,7 @@ table! { |m, call|
         SYS_poll(Polled, Int, Int timeout) => m.poll(call, 0, &|m| m.deadline_in_ms(timeout));
         SYS_ppoll(Polled, Int, Time timeout, Ptr mask) => m.poll(call, mask, &|m| m.relative_deadline(timeout, 1));
         SYS_select(Int, Ptr, Ptr, Ptr, Ptr) => m.select(call, 0, MICROSECOND);
-        SYS_pselect6(Int, Ptr, Ptr, Ptr, Time, Ptr mask) => m.select(call, if mask == 0 { 0 } else { m.tracee().read_words::<1>(mask)?[0] }, 1);
+        SYS_pselect6(Int, Ptr, Ptr, Ptr, Time, Ptr mask) => m.select(call, m.mask_behind(mask)?, 1);
         SYS_inotify_init() => m.new_instance(0);
         SYS_inotify_init1(FD_FLAGS flags) => m.new_instance(flags as i32);
         SYS_inotify_rm_watch(Fd fd, Int watch) => m.remove_watch(fd, watch as i32);
@@ -92,7 +91,7 @@ table! { |m, call|
         SYS_open(Path path, OPEN flags, Mode mode) => m.open_path(HERE, path, flags as i32, mode);
         SYS_creat(Path path, Mode mode) => m.open_path(HERE, path, O_WRONLY | O_CREAT | O_TRUNC, mode);
         /// `O_DIRECT` needs whole sectors of 512 bytes. No `O_TMPFILE`. The machine's devices, sockets and named pipes stay shut,
-        /// but for `/dev/null`, `zero` and the random ones.
+        /// but for `/dev/null`, `zero`, `ptmx` and the random ones.
         SYS_openat(Fd base, Path path, OPEN flags, Mode mode) => m.open_path(base, path, flags as i32, mode);
         SYS_mkdir(Path path, Mode mode) => m.make(HERE, path, &Content::Folder, mode);
         SYS_mkdirat(Fd base, Path path, Mode mode) => m.make(base, path, &Content::Folder, mode);
@@ -166,6 +165,16 @@ table! { |m, call|
         /// It makes nothing durable.
         SYS_sync_file_range(Fd fd, Size, Size, Int) => m.object_id(fd).and(DONE);
     }
+    Aio {
+        /// The ring has its events and no magic number, so libaio asks for them with a call.
+        SYS_io_setup(Int events, Ptr to) => m.set_up_context(events as u32, to);
+        /// Reads and writes of files, syncs and polls. A request that syncs ends when the disk has done that, and other transfers end at once.
+        SYS_io_submit(Ptr context, Size count, Ptr list) => m.submit_all(context, count, list);
+        SYS_io_getevents(Ptr, Size, Size, Ptr, Time) => m.reap(call, 0);
+        SYS_io_pgetevents(Ptr, Size, Size, Ptr, Time, Ptr mask) => m.reap(call, m.mask_behind(mask)?);
+        SYS_io_cancel(Ptr context, Ptr request, Ptr) => m.cancel(context, request);
+        SYS_io_destroy(Ptr context) => m.destroy_context(context);
+    }
     Sockets {
         /// TCP and UDP to other nodes over IPv4. Within the node also IPv6, Unix sockets and the netlink of routes and of sockets. TCP has no `TIME_WAIT`
         /// and no urgent data. In the mode `program` it fails.
@@ -194,9 +203,9 @@ table! { |m, call|
         SYS_recvmmsg(Fd, Ptr, Int, MSG, Time) => m.messages(call);
     }
     Time {
-        SYS_clock_gettime(CLOCK clock, Ptr to) => m.tell_clock(clock, to);
-        SYS_gettimeofday(Ptr to, Ptr) => m.tell_time(true, to, MICROSECOND);
-        SYS_time(Ptr to) => m.tell_seconds(to);
+        SYS_clock_gettime(CLOCK clock, Ptr to) => m.reading().tell_clock(clock, to);
+        SYS_gettimeofday(Ptr to, Ptr) => m.reading().tell_time(true, to, MICROSECOND);
+        SYS_time(Ptr to) => m.reading().tell_seconds(to);
         SYS_clock_getres(CLOCK, Ptr to) => m.tell_optional(to, &time_bytes(1, 1));
         SYS_nanosleep(Time span, Ptr) => m.nanosleep(span);
         SYS_clock_nanosleep(CLOCK clock, TIMER flags, Time time, Ptr) =>
@@ -204,8 +213,8 @@ table! { |m, call|
         /// Every 256th reading of the clock within a step counts as this call too.
         SYS_sched_yield() => m.yield_turn();
         SYS_alarm(Int seconds) => m.alarm(seconds as u32);
-        SYS_getitimer(Int which, Ptr old) => m.set_interval_timer(which as i32, [0, old]);
-        /// Only `ITIMER_REAL`.
+        SYS_getitimer(Int which, Ptr old) => m.reading().set_interval_timer(which as i32, [0, old]);
+        /// Timers of processor time fire only while the process makes calls or reads a clock.
         SYS_setitimer(Int which, Ptr new, Ptr old) => m.set_interval_timer(which as i32, [new, old]);
         /// A timer on processor time never fires.
         SYS_timer_create(CLOCK clock, Ptr event, Ptr id) => m.create_timer(clock, event, id);
@@ -290,19 +299,19 @@ table! { |m, call|
     Machine {
         SYS_getrandom(Filled to, Size size, Int) => m.tell_entropy(to, size);
         SYS_uname(Ptr to) => m.tell_names(to);
-        SYS_sysinfo(Ptr to) => m.tell_statistics(to);
+        SYS_sysinfo(Ptr to) => m.reading().tell_statistics(to);
         SYS_sched_getaffinity(Int, Size, Ptr to) => m.tell(to, &[1]).and(value(8));
         SYS_getcpu(Ptr core, Ptr node) => m.tell_optional(core, &[0; 4]).and(m.tell_optional(node, &[0; 4]));
         SYS_sched_getparam(Int, Ptr to) => m.tell_int(to, 0);
         SYS_sched_getscheduler(Int) => DONE;
         SYS_sched_get_priority_min(Int) => DONE;
         SYS_sched_get_priority_max(Int) => DONE;
-        // The kernel's form of a niceness of 0.
-        SYS_getpriority(Int, Int) => value(20);
-        SYS_times(Ptr to) => m.tell_optional(to, &bytes_of(&[m.processor_time() / (10 * MILLISECOND), 0, 0, 0]))
-            .and(value(m.clocks.now / (10 * MILLISECOND)));
-        /// Each call counts as 10 µs of processor time, and nothing else is used.
-        SYS_getrusage(Int who, Ptr to) => m.tell_usage(who as i32, to);
+        SYS_getpriority(Int kind, Int id) => m.tell_priority(kind as u32, id as Id);
+        /// It does not change the order of threads.
+        SYS_setpriority(Int kind, Int id, Int niceness) => m.set_priority(kind as u32, id as Id, niceness as i32);
+        SYS_times(Ptr to) => m.reading().tell_ticks(to);
+        /// Processor time is 10 µs for each call, and the time for which threads are held in a loop. Nothing else is used.
+        SYS_getrusage(Int who, Ptr to) => m.reading().tell_usage(who as i32, to);
         SYS_getrlimit(RLIMIT resource, Ptr old) => m.exchange_limit(resource as u32, 0, old);
         SYS_prlimit64(Int, RLIMIT resource, Ptr new, Ptr old) => m.exchange_limit(resource as u32, new, old);
         /// Only the limit of descriptors has an effect.
@@ -329,7 +338,6 @@ table! { |m, call|
         SYS_sched_setaffinity(): Ignore;
         SYS_sched_setscheduler(): Ignore;
         SYS_sched_setparam(): Ignore;
-        SYS_setpriority(): Ignore;
         SYS_ioprio_set(): Ignore;
         SYS_ioprio_get(): Ignore;
         /// It has no effect, and fails for all but root.
@@ -342,8 +350,8 @@ table! { |m, call|
         SYS_sched_rr_get_interval SYS_vhangup SYS_modify_ldt SYS_pivot_root SYS__sysctl SYS_adjtimex SYS_acct SYS_settimeofday SYS_mount
         SYS_umount2 SYS_swapon SYS_swapoff SYS_reboot SYS_sethostname SYS_setdomainname SYS_iopl SYS_ioperm SYS_init_module
         SYS_delete_module SYS_quotactl SYS_nfsservctl SYS_getpmsg SYS_putpmsg SYS_afs_syscall SYS_tuxcall SYS_security SYS_setxattr
-        SYS_lsetxattr SYS_fsetxattr SYS_removexattr SYS_lremovexattr SYS_fremovexattr SYS_set_thread_area SYS_io_setup SYS_io_destroy
-        SYS_io_getevents SYS_io_submit SYS_io_cancel SYS_get_thread_area SYS_lookup_dcookie SYS_epoll_ctl_old SYS_epoll_wait_old
+        SYS_lsetxattr SYS_fsetxattr SYS_removexattr SYS_lremovexattr SYS_fremovexattr SYS_set_thread_area
+        SYS_get_thread_area SYS_lookup_dcookie SYS_epoll_ctl_old SYS_epoll_wait_old
         SYS_remap_file_pages SYS_restart_syscall SYS_semtimedop SYS_clock_settime SYS_vserver SYS_mq_open SYS_mq_unlink
         SYS_mq_timedsend SYS_mq_timedreceive SYS_mq_notify SYS_mq_getsetattr SYS_kexec_load SYS_add_key SYS_request_key SYS_keyctl
         SYS_migrate_pages SYS_unshare SYS_get_robust_list SYS_tee SYS_vmsplice SYS_move_pages

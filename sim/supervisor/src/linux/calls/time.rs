@@ -3,12 +3,11 @@
 use nix::errno::Errno;
 use nix::libc;
 
-use super::{Answer, DONE, Outcome, UNSUPPORTED, has, value};
+use super::{Answer, DONE, Outcome, has, value};
 use crate::linux::Machine;
 use crate::linux::clocks::{Deadline, MILLISECOND, NEVER, SECOND, Timer};
 use crate::linux::failure::{Result, fail};
 use crate::linux::objects::Kind;
-use crate::linux::pace::CALL_NS;
 use crate::linux::process::{Pending, Reason, SignalTimer, Thread};
 use crate::linux::tracee::bytes_of;
 use crate::linux::x86_64::{CLOCK_STEP_NS, LAST_ANSWER_CELL, WALL_CLOCKS};
@@ -19,7 +18,10 @@ pub(super) const MICROSECOND: u64 = 1000;
 const TIMER_SLACK: u64 = 50 * MICROSECOND;
 /// Go's monitor thread is known by the length of its first sleep.
 const GO_MONITOR_SLEEP: u64 = 20 * MICROSECOND;
-/// The key of the timer of `alarm` and `setitimer`, among those of `timer_create`.
+/// The unit of `times`.
+const TICK: u64 = 10 * MILLISECOND;
+/// The signals of the timers of `setitimer`. Their keys count down from [`ALARM`], and those of `timer_create` up from 0.
+const INTERVAL_SIGNALS: [i32; 3] = [libc::SIGALRM, libc::SIGVTALRM, libc::SIGPROF];
 pub(super) const ALARM: i32 = -1;
 
 pub(super) fn is_wall(clock: u64) -> bool {
@@ -59,20 +61,46 @@ impl Machine {
         written.and(value(seconds))
     }
 
+    pub(super) fn tell_ticks(&self, address: u64) -> Answer {
+        let used = bytes_of(&[self.processor_time() / TICK, 0, 0, 0]);
+        (self.tell_optional(address, &used)).and(value(self.clocks.now / TICK))
+    }
+
     pub(super) fn alarm(&mut self, seconds: u32) -> Answer {
         let (now, mut timer) = (self.clocks.now, Timer::disarmed(false));
         if seconds != 0 {
             timer.next = now + u64::from(seconds) * SECOND;
         }
-        let old = std::mem::replace(self.signal_timer(ALARM)?, timer);
+        let old = std::mem::replace(self.interval_timer(libc::ITIMER_REAL)?, timer);
         value(old.remaining(now).div_ceil(SECOND))
     }
 
-    pub(super) fn set_interval_timer(&mut self, which: i32, new_and_old: [u64; 2]) -> Answer {
-        if which != libc::ITIMER_REAL {
-            return UNSUPPORTED;
+    fn interval_timer(&mut self, which: i32) -> Result<&mut Timer> {
+        let signal = INTERVAL_SIGNALS.get(which as usize).ok_or(Errno::EINVAL)?;
+        let entry = (self.process_mut().timers.entry(ALARM - which)).or_insert(SignalTimer {
+            timer: Timer::disarmed(false),
+            sends: Some(Pending::new(*signal, libc::SI_KERNEL, 0, 0)),
+            counts_usage: which != libc::ITIMER_REAL,
+        });
+        Ok(&mut entry.timer)
+    }
+
+    pub(super) fn set_interval_timer(&mut self, which: i32, [new, old]: [u64; 2]) -> Answer {
+        if which == libc::ITIMER_REAL {
+            return self.set_timer(|m| m.interval_timer(which), [new, old], MICROSECOND, 0);
         }
-        self.set_timer(|m| m.signal_timer(ALARM), new_and_old, MICROSECOND, 0)
+        self.fire_timers();
+        let (used, before) = (self.processor_time(), *self.interval_timer(which)?);
+        if new != 0 {
+            let interval = self.read_time(new, MICROSECOND)?;
+            let next = match self.read_time(new + 16, MICROSECOND)? {
+                0 => NEVER,
+                span => used.saturating_add(span),
+            };
+            *self.interval_timer(which)? = Timer { next, interval, ..before };
+        }
+        let setting = [before.interval, before.remaining(used)].map(|time| time_bytes(time, MICROSECOND));
+        self.tell_optional(old, &setting.concat())
     }
 
     pub(super) fn create_descriptor_timer(&mut self, clock: u64, flags: i32) -> Answer {
@@ -94,9 +122,8 @@ impl Machine {
         Ok(time)
     }
 
-    /// What the current process is said to have used. Its threads and other processes are told the same.
     pub(in crate::linux) fn processor_time(&self) -> u64 {
-        self.process().stops * CALL_NS
+        self.process().processor_time()
     }
 
     pub(super) fn tell_clock(&self, clock: u64, address: u64) -> Answer {
@@ -220,18 +247,8 @@ impl Machine {
     }
 
     pub(super) fn signal_timer(&mut self, id: i32) -> Result<&mut Timer> {
-        let timers = &mut self.process_mut().timers;
-        if id == ALARM {
-            let sends = Some(Pending::new(libc::SIGALRM, libc::SI_KERNEL, 0, 0));
-            timers.entry(ALARM).or_insert(SignalTimer {
-                timer: Timer::disarmed(false),
-                sends,
-            });
-        }
-        timers
-            .get_mut(&id)
-            .map(|entry| &mut entry.timer)
-            .ok_or(Errno::EINVAL.into())
+        let entry = self.process_mut().timers.get_mut(&id).filter(|_| id >= 0);
+        Ok(&mut entry.ok_or(Errno::EINVAL)?.timer)
     }
 
     pub(super) fn descriptor_timer(&mut self, number: u64) -> Result<&mut Timer> {
@@ -244,7 +261,7 @@ impl Machine {
             .process()
             .timers
             .last_key_value()
-            .map_or(0, |(last, _)| last + 1);
+            .map_or(0, |(last, _)| (last + 1).max(0));
         let [data, kind, thread] = if event == 0 {
             [id as u64, libc::SIGALRM as u64, 0]
         } else {
@@ -265,6 +282,7 @@ impl Machine {
             SignalTimer {
                 timer: Timer::disarmed(is_wall(clock)),
                 sends,
+                counts_usage: false,
             },
         );
         DONE
@@ -312,10 +330,11 @@ impl Machine {
             .iter_mut()
             .filter(|process| !process.timers.is_empty())
         {
-            let expired = process
-                .timers
-                .values_mut()
-                .filter_map(|entry| (entry.timer.expire(now) > 0).then(|| entry.sends.clone()));
+            let used = process.processor_time();
+            let expired = process.timers.values_mut().filter_map(|entry| {
+                let time = if entry.counts_usage { used } else { now };
+                (entry.timer.expire(time) > 0).then(|| entry.sends.clone())
+            });
             for pending in expired.flatten().collect::<Vec<_>>() {
                 process.send(pending);
             }

@@ -13,7 +13,7 @@ use crate::linux::Machine;
 use crate::linux::clocks::Deadline;
 use crate::linux::disk::SECTOR;
 use crate::linux::failure::{Failure, Result, fail};
-use crate::linux::objects::{Device, Kind, ObjectId, READABLE};
+use crate::linux::objects::{Device, FULL_EVENT, Kind, ObjectId, READABLE, WRITABLE};
 use crate::linux::process::Reason;
 use crate::linux::x86_64::voidstar::SDK_DESCRIPTOR;
 
@@ -136,6 +136,15 @@ impl Machine {
         ))
     }
 
+    /// An `eventfd` that is not full may still lack the room for a write, so it is polled until somebody has read it.
+    fn wait_for_room(&mut self, id: ObjectId) -> Answer {
+        let has_some = self.objects.readiness(id, self.clocks.now).events & WRITABLE != 0;
+        match self.would_block(id, WRITABLE)? {
+            _ if has_some => Ok(Outcome::Block(Reason::Ready(Vec::new()), self.deadline_in_ms(1)?)),
+            outcome => Ok(outcome),
+        }
+    }
+
     pub(super) fn read(&mut self, number: u64, buffers: &Buffers, manner: Manner) -> Answer {
         let id = self.accessible(number, libc::O_WRONLY, manner)?;
         if self.direct_stdin.is_some() && self.objects.get(id)?.kind.is_stdin() {
@@ -197,13 +206,14 @@ impl Machine {
             Kind::Event {
                 count,
                 is_semaphore,
-                ..
+                changes,
             } => {
                 let taken = if *is_semaphore {
                     (*count).min(1)
                 } else {
                     *count
                 };
+                *changes += u64::from(*count >= FULL_EVENT);
                 *count -= taken;
                 counter(taken)
             }
@@ -212,7 +222,8 @@ impl Machine {
                 .timers
                 .get_mut(&id)
                 .and_then(|timer| counter(timer.expire(self.clocks.now))),
-            Kind::Device(Device::Null | Device::Report(_)) => Some(Vec::new()),
+            &mut Kind::Device(Device::Terminal(end)) => self.objects.terminal(end)?.read(end, most)?,
+            Kind::Device(Device::Null | Device::Report(_) | Device::Multiplexer) => Some(Vec::new()),
             Kind::Device(Device::Zero) => Some(vec![0; most]),
             Kind::Device(Device::Random) => Some(self.entropy.bytes(most)),
             Kind::File(open) => {
@@ -346,7 +357,7 @@ impl Machine {
             Kind::Socket(_) => {
                 return self.send_all(manner.on_socket(number), buffers, None, Vec::new());
             }
-            Kind::Stream { .. } => {
+            Kind::Stream { .. } | Kind::Device(Device::Terminal(_)) => {
                 let waits = object.flags & libc::O_NONBLOCK == 0;
                 return self.write_in_parts(buffers, waits, |machine, part| {
                     machine.write_bytes(number, part, manner)
@@ -374,11 +385,16 @@ impl Machine {
             Kind::Socket(_) => return self.send(manner.on_socket(number), bytes, None, Vec::new()),
             Kind::File(_) if bytes.is_empty() => {}
             &mut Kind::Output(index) => self.write_output(index, &bytes)?,
-            Kind::Event { count, writes, .. } => {
-                let added = u64::from_le_bytes(*bytes.first_chunk().ok_or(Errno::EINVAL)?);
-                (*count, *writes) = (count.saturating_add(added), *writes + 1);
+            Kind::Event { count, changes, .. } => {
+                *count = match u64::from_le_bytes(*bytes.first_chunk().ok_or(Errno::EINVAL)?) {
+                    u64::MAX => return fail(Errno::EINVAL),
+                    added if count.saturating_add(added) > FULL_EVENT => return self.wait_for_room(id),
+                    added => *count + added,
+                };
+                *changes += 1;
                 return value(8);
             }
+            &mut Kind::Device(Device::Terminal(end)) => return self.write_terminal(id, end, &bytes),
             Kind::File(open) => {
                 let offset = if flags & libc::O_APPEND != 0 {
                     open.length()?
@@ -443,7 +459,7 @@ impl Machine {
                 entries.take_if(|_| *position == 0);
                 value(*position)
             }
-            Kind::Stream { .. } | Kind::Socket(_) | Kind::Output(_) => fail(Errno::ESPIPE),
+            Kind::Stream { .. } | Kind::Socket(_) | Kind::Output(_) | Kind::Device(Device::Terminal(_)) => fail(Errno::ESPIPE),
             _ => value(0),
         }
     }
