@@ -25,6 +25,9 @@ const LEAST_LATENCY: SpanRange = SpanRange::new(Span::micros(100), Span::micros(
 
 const NOT_REPEATABLE: &str = "a thread ran for long without a system call and was interrupted in real time, so this seed may not repeat";
 
+/// What follows the news that a server has reached the limit on memory.
+pub(crate) const MORE_MEMORY: &str = ". Raise it with `memory` in its class, as in memory = \"4GiB\", or with `mem_limit` in a compose file";
+
 /// Violations by a program that has ended, and by one that has not done its work. Both modes use these names.
 const ENDS: [&str; 2] = [KEEPS_RUNNING, NO_ENDLESS_LOOP];
 const STALLS: [&str; 4] = [ANSWERS_INIT, RECOVERS, OPERATIONS_SUCCEED, "availability"];
@@ -104,8 +107,13 @@ impl Reports {
     fn excuse(&self, run: &Run) -> Option<String> {
         if !self.exceeded_limits.is_empty() {
             let limits = joined(&self.exceeded_limits, " and ");
+            let hint = if limits.ends_with("of memory") {
+                MORE_MEMORY
+            } else {
+                ""
+            };
             return Some(format!(
-                "a node has reached the supervisor's limit of {limits}"
+                "a node has reached the supervisor's limit of {limits}{hint}"
             ));
         }
         let mut lacks = BTreeSet::new();

@@ -30,6 +30,38 @@ impl Words {
     }
 }
 
+/// A number of bytes, written as `512MiB` or `4GiB`. The empty text stands for none.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
+#[serde(try_from = "String", into = "String")]
+pub(crate) struct Capacity(pub(crate) Option<u64>);
+
+impl TryFrom<String> for Capacity {
+    type Error = &'static str;
+
+    fn try_from(text: String) -> Result<Capacity, &'static str> {
+        let bytes = [("MiB", 20), ("GiB", 30)]
+            .into_iter()
+            .find_map(|(unit, shift)| {
+                let number: u32 = text.strip_suffix(unit)?.trim().parse().ok()?;
+                (number > 0).then_some(u64::from(number) << shift)
+            });
+        match bytes.is_some() || text.is_empty() {
+            true => Ok(Capacity(bytes)),
+            false => Err("write a whole number of MiB or GiB, such as \"512MiB\" or \"4GiB\""),
+        }
+    }
+}
+
+impl From<Capacity> for String {
+    fn from(capacity: Capacity) -> String {
+        match capacity.0 {
+            Some(bytes) if bytes.is_multiple_of(1 << 30) => format!("{}GiB", bytes >> 30),
+            Some(bytes) => format!("{}MiB", bytes >> 20),
+            None => String::new(),
+        }
+    }
+}
+
 /// The least share of operations that succeed, in parts per million.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 #[serde(try_from = "Share", into = "Share")]

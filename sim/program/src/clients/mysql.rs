@@ -187,7 +187,12 @@ impl Dialect for Wire {
         Vec::new()
     }
 
-    fn log_in(&mut self, bytes: &[u8], login: &Login, noise: &mut Noise) -> Result<Option<Entry>, String> {
+    fn log_in(
+        &mut self,
+        bytes: &[u8],
+        login: &Login,
+        noise: &mut Noise,
+    ) -> Result<Option<Entry>, String> {
         let Some((number, packet)) = packets(bytes)?.pop() else {
             return Ok(None);
         };
@@ -207,12 +212,18 @@ impl Dialect for Wire {
             [END, ..] => {
                 let switch: AuthSwitchRequest<'_> = ParseBuf(&packet).parse(()).map_err(wrong)?;
                 self.nonce = nonce(switch.plugin_data());
-                proof(&switch.auth_plugin(), &self.nonce, &login.password).map_or_else(lacks_method, |proof| send(&proof))
+                proof(&switch.auth_plugin(), &self.nonce, &login.password)
+                    .map_or_else(lacks_method, |proof| send(&proof))
             }
             // The verdict follows.
             [MORE, IS_CACHED] => return Ok(None),
             [MORE, NEEDS_PASSWORD] => send(&[SEND_KEY]),
-            [MORE, ref key @ ..] => send(&public_key::encrypt(key, &login.password, &self.nonce, noise)?),
+            [MORE, ref key @ ..] => send(&public_key::encrypt(
+                key,
+                &login.password,
+                &self.nonce,
+                noise,
+            )?),
             _ => lacks_method(),
         }))
     }
@@ -301,13 +312,29 @@ mod tests {
 
     #[test]
     fn login_asks_for_the_key_only_if_the_password_is_not_cached() {
-        let login = Login { password: "secret".to_owned(), ..Login::default() };
-        let entry = |packets: &[&[u8]]| Wire::default().log_in(&sent(packets), &login, &mut Noise::new(0)).unwrap();
+        let login = Login {
+            password: "secret".to_owned(),
+            ..Login::default()
+        };
+        let entry = |packets: &[&[u8]]| {
+            Wire::default()
+                .log_in(&sent(packets), &login, &mut Noise::new(0))
+                .unwrap()
+        };
         assert_eq!(entry(&[&[MORE, IS_CACHED]]), None);
         assert_eq!(entry(&[&[MORE, IS_CACHED], &[OK]]), Some(Entry::Done));
-        assert_eq!(entry(&[&[MORE, NEEDS_PASSWORD]]), Some(Entry::Send(framed(2, &[SEND_KEY]))));
-        assert_eq!(entry(&[b"\xfeother\0nonce"]), Some(Entry::Refused(OTHER_METHOD.to_owned())));
-        assert_eq!(entry(&[b"\xff\x15\x04#28000no"]), Some(Entry::Denied("1045 no".to_owned())));
+        assert_eq!(
+            entry(&[&[MORE, NEEDS_PASSWORD]]),
+            Some(Entry::Send(framed(2, &[SEND_KEY])))
+        );
+        assert_eq!(
+            entry(&[b"\xfeother\0nonce"]),
+            Some(Entry::Refused(OTHER_METHOD.to_owned()))
+        );
+        assert_eq!(
+            entry(&[b"\xff\x15\x04#28000no"]),
+            Some(Entry::Denied("1045 no".to_owned()))
+        );
     }
 
     #[test]

@@ -93,8 +93,16 @@ impl Dialect for Wire {
         message(|bytes| frontend::startup_message(parameters, bytes))
     }
 
-    fn log_in(&mut self, bytes: &[u8], login: &Login, noise: &mut Noise) -> Result<Option<Entry>, String> {
-        let (user, password) = (or_postgres(&login.user).as_bytes(), login.password.as_bytes());
+    fn log_in(
+        &mut self,
+        bytes: &[u8],
+        login: &Login,
+        noise: &mut Noise,
+    ) -> Result<Option<Entry>, String> {
+        let (user, password) = (
+            or_postgres(&login.user).as_bytes(),
+            login.password.as_bytes(),
+        );
         let send = |password: &[u8]| {
             Entry::Send(message(|bytes| frontend::password_message(password, bytes)))
         };
@@ -105,7 +113,10 @@ impl Dialect for Wire {
                     send(md5_hash(user, password, body.salt()).as_bytes())
                 }
                 Message::AuthenticationSasl(body)
-                    if body.mechanisms().any(|name| Ok(name == SCRAM_SHA_256)).unwrap_or(false) =>
+                    if body
+                        .mechanisms()
+                        .any(|name| Ok(name == SCRAM_SHA_256))
+                        .unwrap_or(false) =>
                 {
                     let first = self.scram.begin(noise);
                     Entry::Send(message(|bytes| {
@@ -114,17 +125,21 @@ impl Dialect for Wire {
                 }
                 Message::AuthenticationSaslContinue(body) => {
                     let last = self.scram.prove(body.data(), &login.password)?;
-                    Entry::Send(message(|bytes| frontend::sasl_response(last.as_bytes(), bytes)))
+                    Entry::Send(message(|bytes| {
+                        frontend::sasl_response(last.as_bytes(), bytes)
+                    }))
                 }
                 Message::AuthenticationSaslFinal(body) => {
                     self.scram.verify(body.data())?;
                     continue;
                 }
-                Message::AuthenticationSasl(_) | Message::AuthenticationGss | Message::AuthenticationSspi => {
-                    Entry::Refused(OTHER_METHOD.to_owned())
-                }
+                Message::AuthenticationSasl(_)
+                | Message::AuthenticationGss
+                | Message::AuthenticationSspi => Entry::Refused(OTHER_METHOD.to_owned()),
                 Message::ErrorResponse(error) => match refusal(&error).text {
-                    text if DENIALS.iter().any(|code| text.starts_with(code)) => Entry::Denied(text),
+                    text if DENIALS.iter().any(|code| text.starts_with(code)) => {
+                        Entry::Denied(text)
+                    }
                     text => Entry::Refused(text),
                 },
                 Message::ReadyForQuery(_) => Entry::Done,
@@ -221,13 +236,25 @@ mod tests {
             let entry = Wire::default().log_in(&sent(&[message]), &login, &mut Noise::new(seed));
             entry.unwrap().unwrap()
         };
-        let offer = (b'R', &b"\0\0\0\x0aSCRAM-SHA-256-PLUS\0SCRAM-SHA-256\0\0"[..]);
+        let offer = (
+            b'R',
+            &b"\0\0\0\x0aSCRAM-SHA-256-PLUS\0SCRAM-SHA-256\0\0"[..],
+        );
         assert!(matches!(entry(1, offer), Entry::Send(_)));
         assert_eq!(entry(1, offer), entry(1, offer));
         assert_ne!(entry(1, offer), entry(2, offer));
-        assert_eq!(entry(1, (b'R', b"\0\0\0\x0aOAUTHBEARER\0\0")), Entry::Refused(OTHER_METHOD.to_owned()));
-        assert_eq!(entry(1, (b'E', b"C28P01\0Mno\0\0")), Entry::Denied("28P01 no".to_owned()));
-        assert_eq!(entry(1, (b'E', b"C57P03\0Mlater\0\0")), Entry::Refused("57P03 later".to_owned()));
+        assert_eq!(
+            entry(1, (b'R', b"\0\0\0\x0aOAUTHBEARER\0\0")),
+            Entry::Refused(OTHER_METHOD.to_owned())
+        );
+        assert_eq!(
+            entry(1, (b'E', b"C28P01\0Mno\0\0")),
+            Entry::Denied("28P01 no".to_owned())
+        );
+        assert_eq!(
+            entry(1, (b'E', b"C57P03\0Mlater\0\0")),
+            Entry::Refused("57P03 later".to_owned())
+        );
     }
 
     #[test]

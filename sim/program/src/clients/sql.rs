@@ -68,7 +68,12 @@ pub(super) trait Dialect: Clone + Default + Send + Sync + 'static {
     /// The first bytes on a connection.
     fn greeting(login: &Login) -> Vec<u8>;
     /// What follows from the bytes that a server has sent while the client logs in; none if they are incomplete.
-    fn log_in(&mut self, bytes: &[u8], login: &Login, noise: &mut Noise) -> Result<Option<Entry>, String>;
+    fn log_in(
+        &mut self,
+        bytes: &[u8],
+        login: &Login,
+        noise: &mut Noise,
+    ) -> Result<Option<Entry>, String>;
     /// The statements that begin a transaction.
     fn begin(isolation: Option<&str>) -> Vec<String>;
     fn query(statement: &str) -> Vec<u8>;
@@ -269,8 +274,10 @@ impl<D: Dialect> Client for Sql<D> {
         };
         let text = received.text();
         let understood = match self.phase {
-            Phase::Login => (self.dialect.log_in(received.bytes, &self.login, &mut self.noise))
-                .map(|entry| entry.into_iter().for_each(|entry| self.enter(entry, io))),
+            Phase::Login => (self
+                .dialect
+                .log_in(received.bytes, &self.login, &mut self.noise))
+            .map(|entry| entry.into_iter().for_each(|entry| self.enter(entry, io))),
             _ => D::response(received.bytes)
                 .map(|response| response.into_iter().for_each(|it| self.take(it, io))),
         };
@@ -286,12 +293,18 @@ impl<D: Dialect> Sql<D> {
             Entry::Send(bytes) => return self.tcp.send(bytes, io),
             Entry::Done => return self.go_on(io),
             Entry::Refused(why) => (why, ""),
-            Entry::Denied(why) => (why, ": check `user`, `password` and `database` under [options.client]"),
+            Entry::Denied(why) => (
+                why,
+                ": check `user`, `password` and `database` under [options.client]",
+            ),
         };
         let (server, why) = (self.tcp.peer(io).0, printable(why, 200));
         self.tcp.close(io);
         io.effects.is_turned_away = true;
-        io.end(Answer::Failed, format_args!("{server} answered `{why}`{hint}"));
+        io.end(
+            Answer::Failed,
+            format_args!("{server} answered `{why}`{hint}"),
+        );
     }
 
     /// Whether the statements that have been sent leave nothing behind, unless a `COMMIT` succeeds.

@@ -6,6 +6,7 @@ mod file;
 pub(crate) mod inputs;
 mod mounts;
 mod networks;
+mod process;
 mod profiles;
 mod secrets;
 mod service;

@@ -16,10 +16,10 @@ use crate::container::service::{Condition, Restart, Service, signal_number};
 
 /// The keys that have no meaning here: they are about the host, its resources or its protection.
 const PASSED_OVER: &str = "annotations attach blkio_config cap_add cap_drop cgroup cgroup_parent cpu_count cpu_percent cpu_period \
-    cpu_quota cpu_rt_period cpu_rt_runtime cpu_shares cpus cpuset develop dns dns_opt dns_search domainname expose group_add init isolation \
+    cpu_quota cpu_rt_period cpu_rt_runtime cpu_shares cpus cpuset develop dns dns_opt dns_search domainname expose group_add isolation \
     label_file labels logging mac_address mem_reservation mem_swappiness memswap_limit oom_kill_disable oom_score_adj pids_limit \
-    platform ports privileged pull_policy read_only runtime security_opt shm_size stdin_open stop_grace_period storage_opt sysctls \
-    tty ulimits userns_mode";
+    platform ports privileged pull_policy read_only runtime security_opt shm_size stdin_open storage_opt sysctls \
+    ulimits userns_mode";
 
 const MOST_REPLICAS: u32 = 250;
 
@@ -168,6 +168,7 @@ impl Reader<'_> {
                     })?);
             }
             "network_mode" if *value == "bridge" => {}
+            "init" | "tty" | "stop_grace_period" => self.read_process(service)?,
             "mem_limit" => service.memory_limit = self.memory_limit(value)?,
             "profiles" => service.profiles = listed(value).iter().filter_map(text_of).collect(),
             key if is_passed_over(key) => {}

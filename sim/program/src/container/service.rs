@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::path::PathBuf;
 
+use netsplit::Span;
 use netsplit_format::words::SIGNALS;
 
 use super::health::HealthSettings;
@@ -39,6 +40,11 @@ pub(crate) struct Service {
     pub(crate) health_settings: HealthSettings,
     pub(crate) restart: Restart,
     pub(crate) stop_signal: Option<u8>,
+    /// The time after that signal at which it is killed.
+    pub(crate) stop_grace_period: Option<Span>,
+    /// Whether an init has the id 1, and whether its stdio is a terminal.
+    pub(crate) has_init: bool,
+    pub(crate) has_terminal: bool,
     pub(crate) replicas: u32,
     /// It runs only if one of these is active, or if it has none.
     pub(crate) profiles: Vec<String>,

@@ -11,8 +11,9 @@ use netsplit_testbed::journal::Observed;
 use netsplit_testbed::world::current_step;
 
 use super::guests::Guests;
-use super::node::{Life, Node, Stepped, Turn};
+use super::node::{Life, Node, Outfit, Stepped, Turn};
 use crate::output::Log;
+use crate::supervised::MORE_MEMORY;
 
 /// Shortest time between two steps without input, which bounds the cost of a program that sleeps for a microsecond at a time.
 const LEAST_SLEEP: Span = Span::micros(200);
@@ -41,6 +42,7 @@ pub(crate) struct Launch<'a> {
     pub(crate) address: Option<Ipv4Addr>,
     pub(crate) seed: u64,
     pub(crate) clock: Clock,
+    pub(crate) outfit: Outfit,
 }
 
 pub(crate) struct Hosted {
@@ -67,6 +69,7 @@ impl Hosted {
             seed: launch.seed,
             clock: launch.clock,
             is_plain: guests.is_plain,
+            outfit: launch.outfit,
         });
         started
             .map_err(|why| guests.give_up(format!("{id} could not be started: {why}")))
@@ -84,6 +87,7 @@ impl Hosted {
     ) -> Stepped {
         let (id, now) = (self.id, Time::from_nanos(turn.clock.monotonic_ns));
         let has_costs = turn.costs_ns.0 > 0;
+        let has_class = turn.undelivered.is_some() && !id.is_client();
         let stepped = self.node.step(turn);
         match stepped.deadline_ns {
             Some(at) => {
@@ -101,7 +105,9 @@ impl Hosted {
             guests.interrupted.get_or_insert(id);
         }
         if let Some(ending) = stepped.ending.as_ref().filter(|it| it.is_imposed()) {
-            guests.give_up(format!("{id} {ending}"));
+            let is_raisable = has_class && matches!(ending, Ending::MemoryLimit(_));
+            let hint = if is_raisable { MORE_MEMORY } else { "" };
+            guests.give_up(format!("{id} {ending}{hint}"));
         }
         if self.node.has_differed() {
             guests.give_up(format!(

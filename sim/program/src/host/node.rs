@@ -17,6 +17,14 @@ use super::recording::{Real, Recorded, Recordings};
 #[derive(Clone)]
 pub(crate) struct Node(Rc<RefCell<Recorded>>);
 
+/// What the class or the service of a node says of its machine.
+#[derive(Clone, Copy, Default, Hash)]
+pub(crate) struct Outfit {
+    pub(crate) memory_bytes: Option<u64>,
+    pub(crate) has_init: bool,
+    pub(crate) has_terminal: bool,
+}
+
 /// One start of a program.
 #[derive(Hash)]
 pub(super) struct Life {
@@ -27,6 +35,7 @@ pub(super) struct Life {
     pub(super) number: u32,
     pub(super) clock: Clock,
     pub(super) is_plain: bool,
+    pub(super) outfit: Outfit,
 }
 
 /// What a step depends on.
@@ -173,6 +182,8 @@ impl Node {
                 .life(life.number)
                 .directory(&real.directory)
                 .plain(life.is_plain);
+            start.limits = start.limits.node_memory(life.outfit.memory_bytes);
+            (start.has_init, start.has_terminal) = (life.outfit.has_init, life.outfit.has_terminal);
             if let Some(address) = life.address {
                 start = start.network(Network::new(address));
             }

@@ -167,6 +167,7 @@ impl Server {
         match input {
             Input::Fired(Timer::Poll) => return self.poll(run, out),
             Input::Fired(Timer::Health) => return self.check_health(run, out),
+            Input::Fired(Timer::Kill) => self.kill_after_grace(),
             Input::Fired(_) => {
                 if let Phase::Waiting(first) = self.phase {
                     match run.is_waiting(self.me) {
@@ -192,16 +193,7 @@ impl Server {
                 }
             }
             Input::Failed(_) => return false,
-            Input::Quit => {
-                self.is_asked_to_stop = true;
-                let own = self
-                    .installation
-                    .container
-                    .as_ref()
-                    .and_then(|container| container.stop_signal);
-                let signal = own.unwrap_or(self.system.class(self.me).stop_signal.number());
-                guest.map_or_else(|| out.stop("was asked to stop"), |it| it.signal(signal));
-            }
+            Input::Quit => self.ask_to_stop(out),
             input => {
                 let mut is_admitted = false;
                 let arrival = self.links.receive(run, input, out, |from, port| {

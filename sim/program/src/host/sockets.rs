@@ -7,9 +7,10 @@ use netsplit_supervisor::Pace;
 
 use super::hosted::{Hosted, Launch, clock};
 use super::links::{Links, Owner};
-use super::node::{Node, Stepped, Turn};
+use super::node::{Node, Outfit, Stepped, Turn};
 use super::programs::{Command, DIRECTORY};
 use crate::clients::PYTHON_MODULE;
+use crate::system::description::Description;
 use crate::system::mode::{System, Timer};
 use crate::system::shared::Run;
 
@@ -28,6 +29,19 @@ pub(super) fn node_of_client(run: &mut Run, id: NodeId) -> Option<Node> {
     written.map_err(give_up).ok().and(Some(node))
 }
 
+fn outfit(system: &Description, id: NodeId) -> Outfit {
+    if id.is_client() {
+        return Outfit::default();
+    }
+    let service = system.services.get(&id);
+    Outfit {
+        memory_bytes: (system.class(id).memory.0)
+            .or(service.and_then(|service| service.memory_limit)),
+        has_init: service.is_some_and(|service| service.has_init),
+        has_terminal: service.is_some_and(|service| service.has_terminal),
+    }
+}
+
 /// Starts a command at the present address of a node. If that fails, the run ends.
 pub(super) fn start(
     run: &mut Run,
@@ -42,6 +56,7 @@ pub(super) fn start(
         address: Some(run.nodes[&id].address),
         seed: run.guests.seed,
         clock: clock(now),
+        outfit: outfit(&run.system, id),
     };
     // The program of a client is started anew after each timeout. Its boot is the same in many runs, whenever that is.
     let boots = id.is_client() && owner == Owner::Main;

@@ -93,6 +93,7 @@ impl Server {
             address: None,
             seed: session.guests.seed,
             clock: clock(now),
+            outfit: Default::default(),
         };
         Hosted::start(&mut session.guests, self.me, node, launch)
     }

@@ -38,6 +38,8 @@ pub(crate) enum Timer {
     Abandon,
     /// A client gives up a command.
     CommandTimeout,
+    /// A container that was asked to stop is killed.
+    Kill,
 }
 
 /// An event of a server, with its index among those of the scenario.

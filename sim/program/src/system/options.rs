@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::date::Date;
 use crate::identity::Identity;
-use crate::values::Words;
+use crate::values::{Capacity, Words};
 
 /// The servers, how clients ask them, and what they guarantee.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -104,6 +104,9 @@ pub(crate) struct Class {
     /// A name under `[options.commands]`: its servers start only when that command has succeeded, as new members do. Or a class: they
     /// start when its servers are ready.
     pub(crate) starts_after: String,
+    /// The memory of each of its nodes, such as `4GiB`. Runtimes size their heaps by it, and a process may use that much, or 1GiB if
+    /// that is more. Default: the limit in the compose file.
+    pub(crate) memory: Capacity,
     /// The signal that asks it to stop.
     pub(crate) stop_signal: Signal,
     /// Whether it may exit with an error although its disk is sound. It is then restarted.

@@ -55,7 +55,7 @@ fn class() -> Value {
         "additionalProperties": false,
         "properties": {
             "command": words(), "image": text, "tests": text, "is_driver": { "type": "boolean" },
-            "package": text, "init": list_of(&words()), "env": texts, "files": texts,
+            "package": text, "memory": text, "init": list_of(&words()), "env": texts, "files": texts,
             "ready": text, "roles": texts, "events": texts, "starts_after": text, "stop_signal": text, "may_exit": { "type": "boolean" },
             "one_value": texts, "one_own_value": texts, "never_less": texts, "agree": texts,
             "versions": words(), "commands": table_of(&words()), "signals": some_of(&SIGNALS.map(|it| it.0)), "damaged_files": words(),

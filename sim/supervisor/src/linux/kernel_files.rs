@@ -81,7 +81,11 @@ fn statistics(machine: &Machine) -> String {
 
 impl Machine {
     fn machine_files(&self) -> impl Iterator<Item = &'static (&'static str, Text)> {
-        let of_cgroup = if self.has_cgroup() { cgroup::FILES } else { &[] };
+        let of_cgroup = if self.has_cgroup() {
+            cgroup::FILES
+        } else {
+            &[]
+        };
         OF_MACHINE.iter().chain(of_cgroup)
     }
 
@@ -138,7 +142,9 @@ impl Machine {
             "comm" => format!("{name}\n"),
             "cgroup" if self.has_cgroup() => "0::/\n".into(),
             "mounts" => mounts(self),
-            "mountinfo" => self.with_cgroup("1 1 0:1 / / rw - ext4 /dev/sda rw\n", cgroup::MOUNT_INFO),
+            "mountinfo" => {
+                self.with_cgroup("1 1 0:1 / / rw - ext4 /dev/sda rw\n", cgroup::MOUNT_INFO)
+            }
             "stat" => format!(
                 "{id} ({name}) S {parent} {group} {group} 0 -1 0 0 0 0 0 0 0 0 0 20 0 {threads} 0 0 {RESIDENT_BYTES} {pages} {}{}\n",
                 libc::RLIM_INFINITY,

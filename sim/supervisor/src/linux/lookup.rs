@@ -273,7 +273,9 @@ impl Machine {
             ["dev", "random" | "urandom"] => Special::Device(Device::Random),
             ["dev", "ptmx"] => Special::Device(Device::Multiplexer),
             ["dev", "pts"] => Special::Folder,
-            ["dev", "pts", name] => Special::Device(Device::Terminal(self.objects.slave_named(name)?)),
+            ["dev", "pts", name] => {
+                Special::Device(Device::Terminal(self.objects.slave_named(name)?))
+            }
             ["dev", "netsplit"] => Special::Folder,
             ["dev", "netsplit", "sdk.jsonl"] => Special::Device(Device::Report(0)),
             ["dev", "netsplit", "history.jsonl"] => Special::Device(Device::Report(1)),
@@ -295,7 +297,11 @@ impl Machine {
     pub(super) fn process_index(&self, name: &str) -> Option<usize> {
         // The init of a container is no process here. It has the descriptors of the program that it starts.
         let id = name.parse().ok()?;
-        let id = if id == INIT && self.is_rooted { self.first_id } else { id };
+        let id = if id == INIT && self.is_rooted {
+            self.first_id
+        } else {
+            id
+        };
         self.processes.iter().position(|it| it.id == id)
     }
 
@@ -312,7 +318,9 @@ impl Machine {
                     Kind::File(file) if self.overlay.can_reopen(file) => {
                         Special::Link(file.path.clone())
                     }
-                    Kind::Device(Device::Terminal(end)) if !end.is_master => Special::Link(end.path().into()),
+                    Kind::Device(Device::Terminal(end)) if !end.is_master => {
+                        Special::Link(end.path().into())
+                    }
                     _ => Special::Object(id),
                 }
             }

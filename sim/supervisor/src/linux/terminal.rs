@@ -6,7 +6,9 @@ use nix::errno::Errno;
 use nix::libc;
 
 use super::failure::{Result, fail};
-use super::objects::{Device, HUNG_UP, Kind, ObjectId, Objects, PIPE_CAPACITY, READABLE, Readiness, WRITABLE, when};
+use super::objects::{
+    Device, HUNG_UP, Kind, ObjectId, Objects, PIPE_CAPACITY, READABLE, Readiness, WRITABLE, when,
+};
 use super::process::Id;
 
 /// The kernel's `termios2`: four words of flags, the discipline, the control characters, and two speeds.
@@ -71,7 +73,10 @@ impl Terminal {
 
     /// Whether the word of flags at this place has all of these.
     fn has(&self, place: usize, flags: u32) -> bool {
-        let word = self.settings[place..].first_chunk().copied().unwrap_or_default();
+        let word = self.settings[place..]
+            .first_chunk()
+            .copied()
+            .unwrap_or_default();
         u32::from_le_bytes(word) & flags == flags
     }
 
@@ -109,7 +114,11 @@ impl Terminal {
     }
 
     fn is_hung_up(&self, end: End) -> bool {
-        if end.is_master { self.slaves == Some(0) } else { !self.has_master }
+        if end.is_master {
+            self.slaves == Some(0)
+        } else {
+            !self.has_master
+        }
     }
 
     /// Returns `None` if the reader has to wait.
@@ -118,7 +127,11 @@ impl Terminal {
         if end.is_master {
             bytes.extend(self.output.drain(..most.min(self.output.len())));
         }
-        while let Some(line) = self.input.front_mut().filter(|_| !end.is_master && bytes.len() < most) {
+        while let Some(line) = self
+            .input
+            .front_mut()
+            .filter(|_| !end.is_master && bytes.len() < most)
+        {
             bytes.extend(line.drain(..line.len().min(most - bytes.len())));
             self.input.pop_front_if(|line| line.is_empty());
             if self.is_canonical() {
@@ -127,7 +140,8 @@ impl Terminal {
             }
         }
         self.changes += u64::from(!bytes.is_empty());
-        let needs_none = !end.is_master && !self.is_canonical() && self.settings[CHARACTERS + libc::VMIN] == 0;
+        let needs_none =
+            !end.is_master && !self.is_canonical() && self.settings[CHARACTERS + libc::VMIN] == 0;
         match self.is_hung_up(end) {
             _ if !bytes.is_empty() || most == 0 || needs_none => Ok(Some(bytes)),
             true if end.is_master => fail(Errno::EIO),
@@ -220,7 +234,8 @@ impl Terminal {
             }
             _ => {
                 self.echo_key(byte);
-                self.line.extend((self.line.len() < LONGEST_LINE).then_some(byte));
+                self.line
+                    .extend((self.line.len() < LONGEST_LINE).then_some(byte));
             }
         }
         None
@@ -236,15 +251,24 @@ impl Objects {
     pub(crate) fn terminal_end(&self, id: ObjectId) -> Option<End> {
         match self.get(id).ok()?.kind {
             Kind::Device(Device::Terminal(end)) => Some(end),
-            _ => self.console.contains(&id).then_some(End { number: 0, is_master: false }),
+            _ => self.console.contains(&id).then_some(End {
+                number: 0,
+                is_master: false,
+            }),
         }
     }
 
     /// The slave with this name in `/dev/pts`. The console has none.
     pub(crate) fn slave_named(&self, name: &str) -> Option<End> {
-        let number = name.parse().ok().filter(|number| *number > 0 || self.console.is_empty())?;
+        let number = name
+            .parse()
+            .ok()
+            .filter(|number| *number > 0 || self.console.is_empty())?;
         let has_master = self.terminals.get(&number)?.has_master;
-        has_master.then_some(End { number, is_master: false })
+        has_master.then_some(End {
+            number,
+            is_master: false,
+        })
     }
 
     pub(crate) fn close_terminal(&mut self, end: End) {
@@ -273,7 +297,9 @@ impl Objects {
             false => !terminal.input.is_empty() || !terminal.has_master,
         };
         Readiness {
-            events: when(has_bytes, READABLE) | when(terminal.room(end) > 0, WRITABLE) | when(terminal.is_hung_up(end), HUNG_UP),
+            events: when(has_bytes, READABLE)
+                | when(terminal.room(end) > 0, WRITABLE)
+                | when(terminal.is_hung_up(end), HUNG_UP),
             version: terminal.changes,
         }
     }

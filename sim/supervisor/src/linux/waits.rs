@@ -144,7 +144,10 @@ impl Machine {
     }
 
     fn children_text(&self, process: &Process) -> String {
-        let children = self.processes.iter().filter(|it| it.waiting_parent() == process.id);
+        let children = self
+            .processes
+            .iter()
+            .filter(|it| it.waiting_parent() == process.id);
         let names = Vec::from_iter(children.map(|it| format!("`{}`", plain_name(&it.name))));
         match names.len() {
             0 => "waits for a child".to_owned(),

@@ -31,7 +31,14 @@ struct Request {
 
 impl Request {
     fn of(command: i64, file: i64, [buffer, length, offset]: [i64; 3]) -> Self {
-        Self { command, file, buffer, length, offset, ..Self::default() }
+        Self {
+            command,
+            file,
+            buffer,
+            length,
+            offset,
+            ..Self::default()
+        }
     }
 
     fn with(self, flags: i32) -> Self {
@@ -39,7 +46,10 @@ impl Request {
     }
 
     fn notifying(self, event: i64) -> Self {
-        Self { event: Some(event), ..self }
+        Self {
+            event: Some(event),
+            ..self
+        }
     }
 }
 
@@ -54,9 +64,21 @@ impl Caller {
     #[track_caller]
     fn submit(&mut self, context: i64, requests: &[Request]) -> i64 {
         let addresses = Vec::from_iter(requests.iter().map(|request| {
-            let (flags, target) = (i64::from(request.flags) << 32, request.command | request.file << 32);
+            let (flags, target) = (
+                i64::from(request.flags) << 32,
+                request.command | request.file << 32,
+            );
             let event = request.event.map_or(0, |event| 1 | event << 32);
-            self.put_words(&[77, flags, target, request.buffer, request.length, request.offset, 0, event])
+            self.put_words(&[
+                77,
+                flags,
+                target,
+                request.buffer,
+                request.length,
+                request.offset,
+                0,
+                event,
+            ])
         }));
         let list = self.put_words(&addresses);
         self.check(SYS_io_submit, &[context, requests.len() as i64, list]);
@@ -68,7 +90,11 @@ impl Caller {
     fn reap(&mut self, context: i64, least: i64) -> Vec<i64> {
         let events = self.room(512);
         let count = self.check(SYS_io_getevents, &[context, least, 16, events, 0]);
-        let mut events = self.words(events, 4 * count.max(0)).as_chunks::<4>().0.to_vec();
+        let mut events = self
+            .words(events, 4 * count.max(0))
+            .as_chunks::<4>()
+            .0
+            .to_vec();
         events.sort_unstable();
         self.note(&events);
         events.iter().map(|event| event[2]).collect()
@@ -146,15 +172,24 @@ fn events_reach_the_ring_and_the_eventfd_and_waits_time_out() {
     compare(|caller| {
         let (context, file) = (caller.context(), caller.open("f", O_RDWR | O_CREAT));
         let (event, room) = (caller.call(SYS_eventfd2, &[0, 0]), caller.room(512));
-        caller.submit(context, &[Request::of(WRITE, file, [room, 5, 0]).notifying(event); 3]);
+        caller.submit(
+            context,
+            &[Request::of(WRITE, file, [room, 5, 0]).notifying(event); 3],
+        );
         assert_eq!(caller.read(event, 8), 3_u64.to_le_bytes());
         // The head and the tail, and the first event.
         let ring = caller.words(context, 8);
         caller.note((ring[1], &ring[4..]));
         let (short, mask) = (caller.put_words(&[0, 1000]), caller.put_words(&[room, 8]));
         assert_eq!(caller.check(SYS_io_getevents, &[context, 1, 1, room, 0]), 1);
-        assert_eq!(caller.check(PGETEVENTS, &[context, 3, 9, room, short, mask]), 2);
-        assert_eq!(caller.check(SYS_io_getevents, &[context, 1, 9, room, short]), 0);
+        assert_eq!(
+            caller.check(PGETEVENTS, &[context, 3, 9, room, short, mask]),
+            2
+        );
+        assert_eq!(
+            caller.check(SYS_io_getevents, &[context, 1, 9, room, short]),
+            0
+        );
         let ring = caller.words(context, 2);
         caller.note(ring[1]);
     });
@@ -188,8 +223,14 @@ fn ring_wraps_and_refuses_requests_while_it_is_full() {
     let list = caller.put_words(&[request; 200]);
     assert_eq!(caller.call(SYS_io_submit, &[context, 200, list]), 125);
     for _ in 0..3 {
-        assert_eq!(caller.call(SYS_io_submit, &[context, 1, list]), -i64::from(EAGAIN));
-        assert_eq!(caller.call(SYS_io_getevents, &[context, 1, 100, room, 0]), 100);
+        assert_eq!(
+            caller.call(SYS_io_submit, &[context, 1, list]),
+            -i64::from(EAGAIN)
+        );
+        assert_eq!(
+            caller.call(SYS_io_getevents, &[context, 1, 100, room, 0]),
+            100
+        );
         assert_eq!(caller.words(room, 400), [77, request, 3, 0].repeat(100));
         assert_eq!(caller.call(SYS_io_submit, &[context, 200, list]), 100);
     }
@@ -200,10 +241,13 @@ fn ring_wraps_and_refuses_requests_while_it_is_full() {
 }
 
 fn last_sync(directory: &Directory) -> SyncId {
-    let syncs = directory.take_accesses().into_iter().filter_map(|access| match access {
-        DiskAccess::Sync(_, id) => Some(id),
-        _ => None,
-    });
+    let syncs = directory
+        .take_accesses()
+        .into_iter()
+        .filter_map(|access| match access {
+            DiskAccess::Sync(_, id) => Some(id),
+            _ => None,
+        });
     syncs.max().unwrap()
 }
 

@@ -54,7 +54,12 @@ fn program(folder: &Folder) -> std::path::PathBuf {
 
 impl Caller {
     fn new(side: Side, folder: &Folder) -> Self {
-        let mut caller = Self { side, now: 0, free: MEMORY, noted: Vec::new() };
+        let mut caller = Self {
+            side,
+            now: 0,
+            free: MEMORY,
+            noted: Vec::new(),
+        };
         let flags = libc::MAP_PRIVATE | libc::MAP_ANONYMOUS | libc::MAP_FIXED;
         caller.call(SYS_mmap, &[MEMORY, 1 << 28, 3, flags.into(), -1, 0]);
         let path = caller.put(folder.text().as_bytes());
@@ -155,7 +160,12 @@ impl Caller {
 
     pub(crate) fn words(&mut self, address: i64, count: i64) -> Vec<i64> {
         let bytes = self.get(address, 8 * count);
-        bytes.as_chunks().0.iter().map(|word| i64::from_le_bytes(*word)).collect()
+        bytes
+            .as_chunks()
+            .0
+            .iter()
+            .map(|word| i64::from_le_bytes(*word))
+            .collect()
     }
 
     pub(crate) fn open(&mut self, path: &str, flags: i32) -> i64 {
@@ -221,6 +231,9 @@ pub(crate) fn compare(calls: impl Fn(&mut Caller)) {
     calls(&mut real);
     let pairs = real.noted.iter().zip(&simulated.noted);
     let differences = Vec::from_iter(pairs.filter(|(real, simulated)| real != simulated));
-    assert!(differences.is_empty(), "the kernel, then the guest: {differences:#?}");
+    assert!(
+        differences.is_empty(),
+        "the kernel, then the guest: {differences:#?}"
+    );
     assert_eq!(real.noted.len(), simulated.noted.len());
 }

@@ -55,10 +55,16 @@ fn timers_of_processor_time_fire_in_work_and_not_in_sleep() {
         compare(|caller| {
             let (set, room) = (caller.put_words(&[1 << (signal - 1)]), caller.room(32));
             caller.check(SYS_rt_sigprocmask, &[SIG_BLOCK.into(), set, 0, 8]);
-            let (timer, sleep) = (caller.put_words(&[9, 0, 0, 20_000]), caller.put_words(&[0, 30_000_000]));
+            let (timer, sleep) = (
+                caller.put_words(&[9, 0, 0, 20_000]),
+                caller.put_words(&[0, 30_000_000]),
+            );
             caller.check(SYS_setitimer, &[3, timer, 0]);
             caller.check(SYS_setitimer, &[which.into(), timer, 0]);
-            assert_eq!(caller.check(SYS_rt_sigtimedwait, &[set, 0, sleep, 8]), -i64::from(EAGAIN));
+            assert_eq!(
+                caller.check(SYS_rt_sigtimedwait, &[set, 0, sleep, 8]),
+                -i64::from(EAGAIN)
+            );
             while caller.call(SYS_rt_sigtimedwait, &[set, 0, room, 8]) != signal.into() {}
             caller.check(SYS_getitimer, &[which.into(), room]);
             assert!(matches!(caller.words(room, 3)[..], [9, 0, 8 | 9]));
@@ -80,7 +86,10 @@ impl Caller {
         let path = format!("/dev/pts/{}", self.words(word, 1)[0]);
         assert_eq!(self.open(&path, O_RDWR | O_NOCTTY), -i64::from(EIO));
         self.control(master, TIOCSPTLCK, zero);
-        let peer = self.call(SYS_ioctl, &[master, TIOCGPTPEER as i64, (O_RDWR | O_NOCTTY).into()]);
+        let peer = self.call(
+            SYS_ioctl,
+            &[master, TIOCGPTPEER as i64, (O_RDWR | O_NOCTTY).into()],
+        );
         let slave = self.open(&path, O_RDWR | O_NOCTTY);
         self.check(SYS_close, &[peer]);
         [master, slave]

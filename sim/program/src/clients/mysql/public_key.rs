@@ -38,7 +38,12 @@ fn parse(text: &[u8]) -> Option<PublicKey> {
 }
 
 /// The password with its closing zero, masked by the server's nonce and encrypted with its key.
-pub(super) fn encrypt(key: &[u8], password: &str, nonce: &[u8], noise: &mut Noise) -> Result<Vec<u8>, String> {
+pub(super) fn encrypt(
+    key: &[u8],
+    password: &str,
+    nonce: &[u8],
+    noise: &mut Noise,
+) -> Result<Vec<u8>, String> {
     let key = parse(key).ok_or("it is no public key of RSA")?;
     let masked = (password.bytes().chain([0])).zip(nonce.iter().cycle());
     let masked = Vec::from_iter(masked.map(|(byte, mask)| byte ^ mask));
@@ -56,7 +61,12 @@ mod tests {
 
     /// A key of 64 bytes whose exponent is 1, so that a block is only padded.
     fn key() -> Vec<u8> {
-        [&b"\x30\x4d\x30\0\x03\x49\0\x30\x46\x02\x41\0"[..], &[0xff; 64], b"\x02\x01\x01"].concat()
+        [
+            &b"\x30\x4d\x30\0\x03\x49\0\x30\x46\x02\x41\0"[..],
+            &[0xff; 64],
+            b"\x02\x01\x01",
+        ]
+        .concat()
     }
 
     fn encrypted(key: &[u8], password: &str, seed: u64) -> Result<Vec<u8>, String> {
@@ -78,7 +88,11 @@ mod tests {
             for byte in [0, 0x7f, 0x84] {
                 let mut key = key();
                 key[place] = byte;
-                assert!(encrypted(&key, "", 0).ok().is_none_or(|block| block.len() >= PADDING_BYTES));
+                assert!(
+                    encrypted(&key, "", 0)
+                        .ok()
+                        .is_none_or(|block| block.len() >= PADDING_BYTES)
+                );
             }
         }
         assert!(encrypted(&key(), &"x".repeat(21), 0).is_ok());

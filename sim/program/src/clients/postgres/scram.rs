@@ -49,7 +49,9 @@ impl Scram {
         let nonce = field("r=").filter(|nonce| nonce.starts_with(&self.nonce))?;
         let salt = STANDARD.decode(field("s=")?).ok()?;
         let rounds = field("i=")?.parse().ok()?;
-        (1..=MOST_ROUNDS).contains(&rounds).then_some((nonce, salt, rounds))
+        (1..=MOST_ROUNDS)
+            .contains(&rounds)
+            .then_some((nonce, salt, rounds))
     }
 
     /// Returns the answer to the server's first message.
@@ -96,21 +98,41 @@ mod tests {
     #[test]
     fn exchange_has_the_proof_and_the_signature_of_the_standard() {
         for password in ["pencil", "pen\u{ad}cil"] {
-            let (mut scram, challenge) = (begun(), format!("r={NONCE},s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096"));
+            let (mut scram, challenge) = (
+                begun(),
+                format!("r={NONCE},s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096"),
+            );
             assert_eq!(
                 scram.prove(challenge.as_bytes(), password).unwrap(),
                 format!("c=biws,r={NONCE},p=dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ=")
             );
-            assert!(scram.verify(b"v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=").is_ok());
-            assert!(scram.verify(b"v=7rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=").is_err());
+            assert!(
+                scram
+                    .verify(b"v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=")
+                    .is_ok()
+            );
+            assert!(
+                scram
+                    .verify(b"v=7rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=")
+                    .is_err()
+            );
         }
     }
 
     #[test]
     fn malformed_challenge_is_an_error() {
-        for challenge in ["", "r=other,s=AA==,i=1", "r=N,s=?,i=1", "r=N,s=AA==,i=0", "r=N,s=AA==,i=4000000000"] {
+        for challenge in [
+            "",
+            "r=other,s=AA==,i=1",
+            "r=N,s=?,i=1",
+            "r=N,s=AA==,i=0",
+            "r=N,s=AA==,i=4000000000",
+        ] {
             let challenge = challenge.replace('N', NONCE);
-            assert!(begun().prove(challenge.as_bytes(), "").is_err(), "{challenge}");
+            assert!(
+                begun().prove(challenge.as_bytes(), "").is_err(),
+                "{challenge}"
+            );
         }
         assert!(begun().verify(b"").is_err());
     }

@@ -8,6 +8,7 @@ use crate::container::service::{Condition, Restart};
 use crate::host::hosted::unexpected_end;
 use crate::host::links::Owner;
 use crate::host::sockets;
+use crate::output::trace_note;
 use crate::system::mode::{EXITS, KEEPS_RUNNING, System, Timer};
 use crate::system::shared::{Run, world_time};
 use crate::text::{joined, printable};
@@ -15,12 +16,43 @@ use crate::text::{joined, printable};
 /// A container that has run for so long starts again at once.
 const STEADY_AFTER: Span = Span::secs(10);
 
+/// Docker's default.
+const STOP_GRACE_PERIOD: Span = Span::secs(10);
+const SIGKILL: u8 = 9;
+
 /// The time from the last of so many exits in a row to the next start. It doubles as under Docker, but only to 6.4s, which a recovery outlasts.
 pub(super) fn backoff(exits: u32) -> Span {
     Span::millis(50 << exits.min(7))
 }
 
 impl Server {
+    pub(super) fn ask_to_stop(&mut self, out: &mut Outbox<System>) {
+        self.is_asked_to_stop = true;
+        let Some(hosted) = &self.hosted else {
+            return out.stop("was asked to stop");
+        };
+        let container = self.installation.container.as_ref();
+        let own = container.and_then(|container| container.stop_signal);
+        (hosted.node).signal(own.unwrap_or(self.system.class(self.me).stop_signal.number()));
+        if container.is_some() {
+            let service = self.system.services.get(&self.me);
+            let grace = service.and_then(|service| service.stop_grace_period);
+            out.arm(
+                Timer::Kill,
+                grace.unwrap_or(STOP_GRACE_PERIOD).max(Span::micros(1)),
+            );
+        }
+    }
+
+    pub(super) fn kill_after_grace(&self) {
+        if let Some(hosted) = &self.hosted {
+            trace_note(format_args!(
+                "is killed, because it did not stop within its stop_grace_period"
+            ));
+            hosted.node.signal(SIGKILL);
+        }
+    }
+
     pub(super) fn on_end(&mut self, run: &mut Run, ending: &Ending, out: &mut Outbox<System>) {
         let hosted = self.hosted.take();
         let log = hosted

@@ -20,7 +20,10 @@ use crate::linux::process::{Id, Reason};
 use crate::linux::tracee::Tracee;
 use crate::linux::x86_64::{Call, PAGE_SIZE};
 
-#[expect(non_upper_case_globals, reason = "the table takes a call's name from its constant, which `libc` lacks")]
+#[expect(
+    non_upper_case_globals,
+    reason = "the table takes a call's name from its constant, which `libc` lacks"
+)]
 pub(super) const SYS_io_pgetevents: i64 = 333;
 
 /// The size of an `io_event`, and of the header of a ring.
@@ -96,7 +99,11 @@ impl Contexts {
     pub(crate) const MOST_EVENTS: u32 = 65_536;
 
     /// Gives the requests their results that wait for this sync or an earlier one. Their events follow when the guest runs.
-    pub(super) fn end_syncs(&mut self, last: SyncId, mut outcome: impl FnMut(Option<ObjectId>, u64) -> u64) {
+    pub(super) fn end_syncs(
+        &mut self,
+        last: SyncId,
+        mut outcome: impl FnMut(Option<ObjectId>, u64) -> u64,
+    ) {
         for request in &mut self.open {
             if let State::Syncing(id, result) = request.state
                 && id <= last
@@ -152,27 +159,50 @@ impl Objects {
 impl Machine {
     fn ring(&self, address: u64) -> Result<(Key, Ring)> {
         let key = (self.process().id, address);
-        Ok((key, *self.objects.contexts.rings.get(&key).ok_or(Errno::EINVAL)?))
+        Ok((
+            key,
+            *self.objects.contexts.rings.get(&key).ok_or(Errno::EINVAL)?,
+        ))
     }
 
     pub(super) fn set_up_context(&mut self, wanted: u32, to: u64) -> Answer {
-        let taken: u32 = self.objects.contexts.rings.values().map(|ring| ring.wanted).sum();
+        let taken: u32 = self
+            .objects
+            .contexts
+            .rings
+            .values()
+            .map(|ring| ring.wanted)
+            .sum();
         if self.tracee().read_words(to)? != [0] || !(1..1 << 22).contains(&wanted) {
             return fail(Errno::EINVAL);
         }
         if taken + wanted > Contexts::MOST_EVENTS {
-            return self.exceed(format!("{} events of AIO", Contexts::MOST_EVENTS), Errno::EAGAIN);
+            return self.exceed(
+                format!("{} events of AIO", Contexts::MOST_EVENTS),
+                Errno::EAGAIN,
+            );
         }
         // Linux makes room for twice as many, and some programs rely on that.
         let bytes = ((2 * u64::from(wanted) + 3) * EVENT_BYTES).next_multiple_of(PAGE_SIZE);
-        let (protection, flags) = (libc::PROT_READ | libc::PROT_WRITE, libc::MAP_PRIVATE | libc::MAP_ANONYMOUS);
+        let (protection, flags) = (
+            libc::PROT_READ | libc::PROT_WRITE,
+            libc::MAP_PRIVATE | libc::MAP_ANONYMOUS,
+        );
         let call = Call {
             number: libc::SYS_mmap,
             arguments: [0, bytes, protection as u64, flags as u64, u64::MAX, 0],
         };
-        let (address, places) = (self.tracee().map_memory(call, bytes)?, bytes / EVENT_BYTES - 1);
-        self.tracee().write_words(address, &[places << 32, 0, 0, EVENT_BYTES << 32])?;
-        let ring = Ring { wanted, places: places as u32, tail: 0 };
+        let (address, places) = (
+            self.tracee().map_memory(call, bytes)?,
+            bytes / EVENT_BYTES - 1,
+        );
+        self.tracee()
+            .write_words(address, &[places << 32, 0, 0, EVENT_BYTES << 32])?;
+        let ring = Ring {
+            wanted,
+            places: places as u32,
+            tail: 0,
+        };
         let key = (self.process().id, address);
         self.objects.contexts.rings.insert(key, ring);
         self.tell(to, &[address])
@@ -189,18 +219,25 @@ impl Machine {
         self.complete_requests();
         let contexts = &mut self.objects.contexts;
         if contexts.open_in(key).next().is_some() {
-            return Ok(Outcome::Block(Reason::Completion(contexts.completions), Deadline::NEVER));
+            return Ok(Outcome::Block(
+                Reason::Completion(contexts.completions),
+                Deadline::NEVER,
+            ));
         }
         contexts.rings.remove(&key);
         contexts.completions += 1;
-        self.tracee().inject(libc::SYS_munmap, &[address, ring.bytes()]).and(DONE)
+        self.tracee()
+            .inject(libc::SYS_munmap, &[address, ring.bytes()])
+            .and(DONE)
     }
 
     /// As on Linux, only a poll can be cancelled, and its event goes to the ring.
     pub(super) fn cancel(&mut self, context: u64, address: u64) -> Answer {
         self.tracee().read_words::<2>(address)?;
         let (key, _) = self.ring(context)?;
-        let is_meant = |request: &&mut Submitted| request.address == address && matches!(request.state, State::Polling(_));
+        let is_meant = |request: &&mut Submitted| {
+            request.address == address && matches!(request.state, State::Polling(_))
+        };
         let request = self.objects.contexts.open_in(key).find(is_meant);
         request.ok_or(Errno::EINVAL)?.state = State::Done(0);
         self.complete_requests();
@@ -224,7 +261,16 @@ impl Machine {
     }
 
     fn submit(&mut self, context: u64, address: u64) -> Result<()> {
-        let [data, flags, target, buffer, length, offset, reserved, notice] = self.tracee().read_words(address)?;
+        let [
+            data,
+            flags,
+            target,
+            buffer,
+            length,
+            offset,
+            reserved,
+            notice,
+        ] = self.tracee().read_words(address)?;
         if reserved != 0 || (length as i64) < 0 {
             return fail(Errno::EINVAL);
         }
@@ -234,16 +280,38 @@ impl Machine {
             self.thread_mut().polls += 1;
             return fail(Errno::EAGAIN);
         }
-        let order = Order { command: target as u16, number: target >> 32, buffer, length, offset, flags: flags >> 32 };
+        let order = Order {
+            command: target as u16,
+            number: target >> 32,
+            buffer,
+            length,
+            offset,
+            flags: flags >> 32,
+        };
         let file = self.object_id(order.number)?;
-        let event = match has(notice, NOTIFIES).then(|| self.object(notice >> 32)).transpose()? {
-            Some(object) if !matches!(object.kind, Kind::Event { .. }) => return fail(Errno::EINVAL),
+        let event = match has(notice, NOTIFIES)
+            .then(|| self.object(notice >> 32))
+            .transpose()?
+        {
+            Some(object) if !matches!(object.kind, Kind::Event { .. }) => {
+                return fail(Errno::EINVAL);
+            }
             Some(_) => Some(self.object_id(notice >> 32)?),
             None => None,
         };
         let state = self.begin_request(&order)?;
-        [file].into_iter().chain(event).for_each(|id| self.objects.retain(id));
-        self.objects.contexts.open.push(Submitted { context: key, address, data, file, event, state });
+        [file]
+            .into_iter()
+            .chain(event)
+            .for_each(|id| self.objects.retain(id));
+        self.objects.contexts.open.push(Submitted {
+            context: key,
+            address,
+            data,
+            file,
+            event,
+            state,
+        });
         self.complete_requests();
         Ok(())
     }
@@ -253,7 +321,9 @@ impl Machine {
         let is_plain = (order.length, order.offset, order.flags) == (0, 0, 0);
         let answer = match order.command {
             READ | WRITE | READ_VECTOR | WRITE_VECTOR => self.begin_transfer(order)?,
-            SYNC | SYNC_DATA if is_plain && order.buffer == 0 => Ok(self.sync_descriptor(order.number, WHOLE, 0)?),
+            SYNC | SYNC_DATA if is_plain && order.buffer == 0 => {
+                Ok(self.sync_descriptor(order.number, WHOLE, 0)?)
+            }
             POLL if is_plain && order.buffer <= u16::MAX.into() => {
                 return Ok(State::Polling(order.buffer as u32 | BROKEN | HUNG_UP));
             }
@@ -270,10 +340,17 @@ impl Machine {
 
     fn begin_transfer(&mut self, order: &Order) -> Result<Answer> {
         let writes = matches!(order.command, WRITE | WRITE_VECTOR);
-        let mut manner = (self.request(None)).flagged(0, order.flags & !(libc::RWF_NOWAIT as u64))?;
-        let forbidden = if writes { libc::O_RDONLY } else { libc::O_WRONLY };
+        let mut manner =
+            (self.request(None)).flagged(0, order.flags & !(libc::RWF_NOWAIT as u64))?;
+        let forbidden = if writes {
+            libc::O_RDONLY
+        } else {
+            libc::O_WRONLY
+        };
         manner.offset = None;
-        let object = self.objects.get(self.accessible(order.number, forbidden, manner)?)?;
+        let object = self
+            .objects
+            .get(self.accessible(order.number, forbidden, manner)?)?;
         let is_direct = object.flags & libc::O_DIRECT != 0;
         match object.kind {
             Kind::File(_) | Kind::Text { .. } | Kind::Device(_) if order.offset as i64 >= 0 => {}
@@ -289,7 +366,9 @@ impl Machine {
         manner.offset = Some(order.offset);
         Ok(match writes {
             // ext4 promises not to wait only for a direct write.
-            true if has(order.flags, libc::RWF_NOWAIT) && !is_direct => return fail(Errno::EOPNOTSUPP),
+            true if has(order.flags, libc::RWF_NOWAIT) && !is_direct => {
+                return fail(Errno::EOPNOTSUPP);
+            }
             true => self.write(order.number, &buffers, manner),
             false => self.read(order.number, &buffers, manner),
         })
@@ -299,7 +378,8 @@ impl Machine {
     pub(in crate::linux) fn complete_requests(&mut self) {
         let mut index = 0;
         while let Some(&request) = self.objects.contexts.open.get(index) {
-            let ready = |wanted: u32| self.objects.readiness(request.file, self.clocks.now).events & wanted;
+            let ready =
+                |wanted: u32| self.objects.readiness(request.file, self.clocks.now).events & wanted;
             let result = match request.state {
                 State::Done(result) => result,
                 State::Polling(wanted) if ready(wanted) != 0 => ready(wanted).into(),
@@ -321,7 +401,11 @@ impl Machine {
         let process = self.processes.iter().find(|process| process.id == id);
         if let Some((process, ring)) = process.zip(contexts.rings.get_mut(&request.context)) {
             // A guest that has unmapped its ring loses the event.
-            let _ = ring.push(&process.tracee, address, [request.data, request.address, result, 0]);
+            let _ = ring.push(
+                &process.tracee,
+                address,
+                [request.data, request.address, result, 0],
+            );
         }
         contexts.completions += 1;
         let event = request.event.and_then(|id| self.objects.get_mut(id).ok());
@@ -345,14 +429,21 @@ impl Machine {
             if mask != 0 {
                 self.wait_under_mask(mask)?;
             }
-            return Ok(Outcome::Block(Reason::Completion(self.objects.contexts.completions), deadline));
+            return Ok(Outcome::Block(
+                Reason::Completion(self.objects.contexts.completions),
+                deadline,
+            ));
         }
         let count = u64::from(unread).min(most) as u32;
         for index in 0..count {
-            let event: [u64; 4] = self.tracee().read_words(place(address, (head + index) % ring.places))?;
-            self.tracee().write_words(to.wrapping_add(u64::from(index) * EVENT_BYTES), &event)?;
+            let event: [u64; 4] = self
+                .tracee()
+                .read_words(place(address, (head + index) % ring.places))?;
+            self.tracee()
+                .write_words(to.wrapping_add(u64::from(index) * EVENT_BYTES), &event)?;
         }
         self.thread_mut().polls += u32::from(count == 0 && request.again.is_none());
-        self.tell_int(address + HEAD, (head + count) % ring.places).and(value(count))
+        self.tell_int(address + HEAD, (head + count) % ring.places)
+            .and(value(count))
     }
 }

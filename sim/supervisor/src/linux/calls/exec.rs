@@ -255,7 +255,10 @@ impl Machine {
         let niceness = caller.map_or(0, |thread| thread.niceness);
         process.binary.clone_from(&self.newest_binary);
         process.is_go = elf.as_ref().is_some_and(|elf| elf.go_version().is_some());
-        process.threads = vec![Thread { niceness, ..Thread::new(process.id, registers, mask) }];
+        process.threads = vec![Thread {
+            niceness,
+            ..Thread::new(process.id, registers, mask)
+        }];
         (process.loaded, process.published, process.mapped) = (Some(process.id), None, None);
         process
             .pending

@@ -111,7 +111,9 @@ impl Machine {
         if row.marks.contains(&Mark::Prepares) {
             self.refusals.on_preparation(caller);
         }
-        if let Subject::Files | Subject::Status | Subject::Syncs | Subject::Aio | Subject::Memory = row.subject {
+        if let Subject::Files | Subject::Status | Subject::Syncs | Subject::Aio | Subject::Memory =
+            row.subject
+        {
             netsplit_raw::go_home();
             self.free_orphans();
         }

@@ -60,7 +60,8 @@ impl Machine {
         if matches!(
             kind,
             Kind::Device(_) | Kind::File(_) | Kind::Folder { .. } | Kind::Text { .. }
-        ) && !matches!(kind, Kind::Device(Device::Terminal(_))) {
+        ) && !matches!(kind, Kind::Device(Device::Terminal(_)))
+        {
             return fail(Errno::EPERM);
         }
         match (operation, self.interests(id)?.contains_key(&key)) {

@@ -28,7 +28,11 @@ impl Machine {
                 all.extend((id == wanted).then_some(&mut thread.niceness));
             }
         }
-        if all.is_empty() { fail(Errno::ESRCH) } else { Ok(all) }
+        if all.is_empty() {
+            fail(Errno::ESRCH)
+        } else {
+            Ok(all)
+        }
     }
 
     /// The kernel's form of a niceness counts down from 40.

@@ -12,7 +12,9 @@ use crate::linux::Machine;
 use crate::linux::clocks::Deadline;
 use crate::linux::failure::{Result, fail};
 use crate::linux::missing::Search;
-use crate::linux::process::{Exit, INIT, Id, Pending, Process, Reason, Thread, Zombie, all_threads};
+use crate::linux::process::{
+    Exit, INIT, Id, Pending, Process, Reason, Thread, Zombie, all_threads,
+};
 use crate::linux::tracee::bytes_of;
 use crate::linux::waits::plain_name;
 use crate::{Crash, Ending};
@@ -240,9 +242,17 @@ impl Machine {
             .for_each(Process::lose_parent);
         let orphans = Vec::from_iter(self.zombies.extract_if(.., |zombie| zombie.parent == id));
         for orphan in orphans.into_iter().filter(|_| command.is_none()) {
-            self.tell_parent(Zombie { parent: INIT, ..orphan })?;
+            self.tell_parent(Zombie {
+                parent: INIT,
+                ..orphan
+            })?;
         }
-        self.tell_parent(Zombie { id, parent, group, exit })?;
+        self.tell_parent(Zombie {
+            id,
+            parent,
+            group,
+            exit,
+        })?;
         Ok(Outcome::Gone)
     }
 

@@ -12,7 +12,9 @@ use crate::linux::Machine;
 use crate::linux::clocks::Deadline;
 use crate::linux::failure::{Failure, Result, fail};
 use crate::linux::objects::Kind;
-use crate::linux::process::{Exit, INIT, Id, NO_SIGNAL_STACK, Pending, Process, Reason, signal_bit};
+use crate::linux::process::{
+    Exit, INIT, Id, NO_SIGNAL_STACK, Pending, Process, Reason, signal_bit,
+};
 use crate::linux::tracee::{Tracee, bytes_of};
 use crate::linux::x86_64::{Frame, SCRATCH, SignalInfo};
 
@@ -161,7 +163,11 @@ impl Machine {
     pub(super) fn kill(&mut self, target: Id, signal: i32) -> Answer {
         let (sender, own_group) = (self.process().id, self.process().group);
         // The init of a container is no process here. It would pass the signal on.
-        let target = if target == INIT && self.is_rooted { self.first_id } else { target };
+        let target = if target == INIT && self.is_rooted {
+            self.first_id
+        } else {
+            target
+        };
         let is_meant = |id: Id, group: Id| match target {
             0 => group == own_group,
             -1 => id != sender && id != INIT,

@@ -57,7 +57,10 @@ impl Status {
             Device::Zero => 5,
             Device::Random => 9,
             Device::Report(index) => 20 + index as u64,
-            Device::Multiplexer | Device::Terminal(End { is_master: true, .. }) => 2,
+            Device::Multiplexer
+            | Device::Terminal(End {
+                is_master: true, ..
+            }) => 2,
             Device::Terminal(end) => return Self::of_terminal(end.number.into()),
         };
         Self {

@@ -5,9 +5,11 @@ use std::iter::repeat;
 use nix::errno::Errno;
 use nix::libc;
 
+use super::status::HERE;
 use super::time::{MICROSECOND, time_bytes};
 use super::{Answer, DONE, LONGEST_TRANSFER, Request, value};
 use crate::linux::Machine;
+use crate::linux::cgroup;
 use crate::linux::clocks::SECOND;
 use crate::linux::failure::fail;
 use crate::linux::ids::UNCHANGED;
@@ -50,6 +52,18 @@ impl Machine {
         );
         bytes.resize(USAGE_SIZE, 0);
         self.tracee().write(address, &bytes).and(DONE)
+    }
+
+    /// Corrects the type in a `statfs` of the control group. Java and .NET learn its version from that.
+    pub(super) fn mark_cgroup(&self, path: u64, address: u64) -> Answer {
+        match self
+            .look_up(HERE, path, true)?
+            .path
+            .starts_with(cgroup::FOLDER)
+        {
+            true => self.tell(address, &[libc::CGROUP2_SUPER_MAGIC as u64]),
+            false => DONE,
+        }
     }
 
     pub(super) fn control_process(&mut self, option: i32, argument: u64) -> Answer {

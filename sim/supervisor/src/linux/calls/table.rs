@@ -140,7 +140,7 @@ table! { |m, call|
         SYS_fstat(Fd fd, Ptr to) => m.object_status(m.object_id(fd)?)?.tell_stat(m, to);
         SYS_newfstatat(Fd base, Path path, Ptr to, AT flags) => m.status_at(base, path, flags)?.tell_stat(m, to);
         SYS_statx(Fd base, Path path, AT flags, Ptr, Ptr to) => m.status_at(base, path, flags)?.tell_statx(m, to);
-        SYS_statfs(Path path, Ptr to) => m.status_at(HERE, path, 0).and_then(|_| m.tell(to, &m.file_system()));
+        SYS_statfs(Path path, Ptr to) => m.status_at(HERE, path, 0).and_then(|_| m.tell(to, &m.file_system())).and_then(|_| m.mark_cgroup(path, to));
         SYS_fstatfs(Fd fd, Ptr to) => m.object_id(fd).and_then(|_| m.tell(to, &m.file_system()));
         SYS_access(Path path, ACCESS wanted) => m.access(HERE, path, wanted, 0);
         SYS_faccessat(Fd base, Path path, ACCESS wanted) => m.access(base, path, wanted, 0);

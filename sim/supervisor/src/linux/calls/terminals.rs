@@ -30,7 +30,10 @@ impl Machine {
             Device::Multiplexer => {
                 let terminals = &mut self.objects.terminals;
                 let free = (0..=u32::MAX).find(|number| !terminals.contains_key(number));
-                let end = End { number: free.ok_or(Errno::ENOSPC)?, is_master: true };
+                let end = End {
+                    number: free.ok_or(Errno::ENOSPC)?,
+                    is_master: true,
+                };
                 terminals.insert(end.number, Terminal::new());
                 return Ok(Kind::Device(Device::Terminal(end)));
             }
@@ -57,7 +60,11 @@ impl Machine {
     }
 
     fn signal_group(&mut self, group: Id, signal: i32) {
-        for process in self.processes.iter_mut().filter(|process| process.group == group) {
+        for process in self
+            .processes
+            .iter_mut()
+            .filter(|process| process.group == group)
+        {
             process.send(Pending::new(signal, libc::SI_KERNEL, 0, 0));
         }
     }
@@ -71,7 +78,9 @@ impl Machine {
         };
         match command {
             libc::TCGETS | libc::TCGETS2 => tracee.write(argument, &terminal.settings[..length])?,
-            libc::TCSETS | libc::TCSETSW | libc::TCSETS2 | libc::TCSETSW2 => terminal.configure(&tracee.read(argument, length)?),
+            libc::TCSETS | libc::TCSETSW | libc::TCSETS2 | libc::TCSETSW2 => {
+                terminal.configure(&tracee.read(argument, length)?)
+            }
             libc::TCSETSF | libc::TCSETSF2 => {
                 terminal.discard(false);
                 terminal.configure(&tracee.read(argument, length)?);
@@ -81,7 +90,10 @@ impl Machine {
             libc::TCFLSH if argument != libc::TCOFLUSH as u64 => terminal.discard(end.is_master),
             libc::TCFLSH | libc::TCSBRK | libc::TCSBRKP | libc::TCXONC | libc::TIOCNOTTY => {}
             libc::TIOCOUTQ => return self.tell_int(argument, 0),
-            libc::FIONREAD => tracee.write(argument, &(terminal.unread(end.is_master) as u32).to_le_bytes())?,
+            libc::FIONREAD => tracee.write(
+                argument,
+                &(terminal.unread(end.is_master) as u32).to_le_bytes(),
+            )?,
             libc::TIOCGWINSZ => tracee.write(argument, &terminal.size)?,
             libc::TIOCSWINSZ => {
                 let (before, group) = (terminal.size, terminal.group);
@@ -94,11 +106,16 @@ impl Machine {
             libc::TIOCGPGRP if terminal.group == 0 && !end.is_master => return fail(Errno::ENOTTY),
             libc::TIOCGPGRP => tracee.write(argument, &terminal.group.to_le_bytes())?,
             libc::TIOCSPGRP => terminal.group = tracee.read_u32(argument)? as Id,
-            libc::TIOCGPTN | libc::TIOCSPTLCK | libc::TIOCGPTPEER if !end.is_master => return fail(Errno::ENOTTY),
+            libc::TIOCGPTN | libc::TIOCSPTLCK | libc::TIOCGPTPEER if !end.is_master => {
+                return fail(Errno::ENOTTY);
+            }
             libc::TIOCGPTN => return self.tell_int(argument, end.number),
             libc::TIOCSPTLCK => terminal.is_locked = tracee.read_u32(argument)? != 0,
             libc::TIOCGPTPEER => {
-                let slave = self.open_device(Device::Terminal(End { is_master: false, ..end }))?;
+                let slave = self.open_device(Device::Terminal(End {
+                    is_master: false,
+                    ..end
+                }))?;
                 return value(self.open(slave, argument as i32)?);
             }
             _ => return self.refuse_as(format!("ioctl {command:#x}"), Errno::ENOTTY),

@@ -97,9 +97,14 @@ impl Machine {
                 0 => NEVER,
                 span => used.saturating_add(span),
             };
-            *self.interval_timer(which)? = Timer { next, interval, ..before };
+            *self.interval_timer(which)? = Timer {
+                next,
+                interval,
+                ..before
+            };
         }
-        let setting = [before.interval, before.remaining(used)].map(|time| time_bytes(time, MICROSECOND));
+        let setting =
+            [before.interval, before.remaining(used)].map(|time| time_bytes(time, MICROSECOND));
         self.tell_optional(old, &setting.concat())
     }
 

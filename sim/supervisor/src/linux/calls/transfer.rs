@@ -140,7 +140,10 @@ impl Machine {
     fn wait_for_room(&mut self, id: ObjectId) -> Answer {
         let has_some = self.objects.readiness(id, self.clocks.now).events & WRITABLE != 0;
         match self.would_block(id, WRITABLE)? {
-            _ if has_some => Ok(Outcome::Block(Reason::Ready(Vec::new()), self.deadline_in_ms(1)?)),
+            _ if has_some => Ok(Outcome::Block(
+                Reason::Ready(Vec::new()),
+                self.deadline_in_ms(1)?,
+            )),
             outcome => Ok(outcome),
         }
     }
@@ -222,8 +225,12 @@ impl Machine {
                 .timers
                 .get_mut(&id)
                 .and_then(|timer| counter(timer.expire(self.clocks.now))),
-            &mut Kind::Device(Device::Terminal(end)) => self.objects.terminal(end)?.read(end, most)?,
-            Kind::Device(Device::Null | Device::Report(_) | Device::Multiplexer) => Some(Vec::new()),
+            &mut Kind::Device(Device::Terminal(end)) => {
+                self.objects.terminal(end)?.read(end, most)?
+            }
+            Kind::Device(Device::Null | Device::Report(_) | Device::Multiplexer) => {
+                Some(Vec::new())
+            }
             Kind::Device(Device::Zero) => Some(vec![0; most]),
             Kind::Device(Device::Random) => Some(self.entropy.bytes(most)),
             Kind::File(open) => {
@@ -388,13 +395,17 @@ impl Machine {
             Kind::Event { count, changes, .. } => {
                 *count = match u64::from_le_bytes(*bytes.first_chunk().ok_or(Errno::EINVAL)?) {
                     u64::MAX => return fail(Errno::EINVAL),
-                    added if count.saturating_add(added) > FULL_EVENT => return self.wait_for_room(id),
+                    added if count.saturating_add(added) > FULL_EVENT => {
+                        return self.wait_for_room(id);
+                    }
                     added => *count + added,
                 };
                 *changes += 1;
                 return value(8);
             }
-            &mut Kind::Device(Device::Terminal(end)) => return self.write_terminal(id, end, &bytes),
+            &mut Kind::Device(Device::Terminal(end)) => {
+                return self.write_terminal(id, end, &bytes);
+            }
             Kind::File(open) => {
                 let offset = if flags & libc::O_APPEND != 0 {
                     open.length()?
@@ -459,7 +470,10 @@ impl Machine {
                 entries.take_if(|_| *position == 0);
                 value(*position)
             }
-            Kind::Stream { .. } | Kind::Socket(_) | Kind::Output(_) | Kind::Device(Device::Terminal(_)) => fail(Errno::ESPIPE),
+            Kind::Stream { .. }
+            | Kind::Socket(_)
+            | Kind::Output(_)
+            | Kind::Device(Device::Terminal(_)) => fail(Errno::ESPIPE),
             _ => value(0),
         }
     }
