@@ -7,6 +7,7 @@ mod summary;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use clap::builder::ArgPredicate;
 use miette::Report;
 use netsplit::{NodeId, Span, Time};
 use netsplit_testbed::modes;
@@ -17,6 +18,7 @@ use netsplit_testbed::world::runtime::{Backend, on_fresh_thread};
 
 use self::explain::{ExplainArgs, Failure};
 use self::summary::summary;
+use super::compose_flags::{ComposeFlags, FILES, FIRST_FILE};
 use super::exit_code::code;
 use super::{Testbed, print, threads, write};
 use crate::experiment::table;
@@ -31,7 +33,10 @@ use netsplit_search::shrink::Shrinker;
 #[derive(Args)]
 pub(super) struct ReplayArgs {
     /// The scenario file; `-` for standard input. Or a `.jsonl` file of `sweep --json`, with a failure in it.
+    #[arg(required = false, required_unless_present = FILES, default_value_if(FILES, ArgPredicate::IsPresent, FIRST_FILE))]
     file: PathBuf,
+    #[command(flatten)]
+    compose: ComposeFlags,
     #[command(flatten)]
     options: super::experiment::OptionArgs,
     /// The seed. Default: the first of the file.
@@ -51,7 +56,7 @@ pub(super) struct ReplayArgs {
     /// Show every step up to this instant: 3.5s.
     #[arg(long)]
     until: Option<Span>,
-    /// Show every step at this node, and what affects all: n3.
+    /// Show every step at this node or service, and what affects all: n3.
     #[arg(long)]
     node: Option<String>,
     /// Show every step about this key, and all faults, restarts and changes of role: k7.
@@ -85,6 +90,11 @@ pub(super) struct ReplayArgs {
 }
 
 impl ReplayArgs {
+    pub(super) fn with_compose_flags(mut self) -> ReplayArgs {
+        self.file = self.compose.apply(&self.file, &mut self.options.options);
+        self
+    }
+
     fn range(&self) -> TimeRange {
         let [from, until] = [self.from, self.until].map(|at| at.map(|at| Time::ZERO + at));
         TimeRange { from, until }
@@ -226,11 +236,13 @@ impl Testbed<'_> {
                 ));
             }
             (None, Some(wanted), _) => {
-                let (range, node, key) = (args.range(), args.node.clone(), args.key.clone());
+                let (range, key) = (args.range(), args.key.clone());
+                let nodes = args.node.as_ref().map(|name| nodes_named(scenario, name));
                 print_trace(
                     TraceFilter {
                         range,
-                        node,
+                        nodes: nodes.transpose()?,
+                        column: wanted.column.fitting(scenario.nodes()),
                         key,
                         shows_steps: explain.source,
                         ..wanted
@@ -327,7 +339,7 @@ fn check_filters(scenario: &dyn Runnable, args: &ReplayArgs) -> Result<(), Repor
         ));
     }
     if let Some(node) = &args.node {
-        node_named(scenario, node)?;
+        nodes_named(scenario, node)?;
     }
     if let Some(key) = &args.key
         && key
@@ -342,12 +354,24 @@ fn check_filters(scenario: &dyn Runnable, args: &ReplayArgs) -> Result<(), Repor
     Ok(())
 }
 
-fn node_named(scenario: &dyn Runnable, name: &str) -> Result<NodeId, Report> {
-    let nodes = scenario.nodes();
-    let found = nodes.iter().find(|it| it.to_string() == name);
-    found.copied().ok_or_else(|| {
-        let names = Vec::from_iter(nodes.iter().map(ToString::to_string));
-        let help = format!("they are {}", names.join(", "));
+/// A node, or the replicas of a service.
+fn nodes_named(scenario: &dyn Runnable, name: &str) -> Result<Vec<NodeId>, Report> {
+    scenario.nodes_called(name).ok_or_else(|| {
+        let help = format!("they are {}", listed(&scenario.nodes()));
         miette::miette!(help = help, "there is no `{name}` in this scenario")
     })
+}
+
+fn node_named(scenario: &dyn Runnable, name: &str) -> Result<NodeId, Report> {
+    match &nodes_named(scenario, name)?[..] {
+        [node] => Ok(*node),
+        replicas => Err(miette::miette!(
+            help = format!("name one of them: {}", listed(replicas)),
+            "`{name}` has several replicas"
+        )),
+    }
+}
+
+fn listed(nodes: &[NodeId]) -> String {
+    Vec::from_iter(nodes.iter().map(NodeId::to_string)).join(", ")
 }

@@ -10,6 +10,7 @@ use std::sync::{Mutex, OnceLock};
 use std::time::Duration;
 
 use clap::Args;
+use clap::builder::ArgPredicate;
 use miette::Report;
 use netsplit_format::source::{quoted, shell_word};
 use netsplit_report::output::{lock, write, write_placeholder};
@@ -21,6 +22,7 @@ use netsplit_testbed::world::runtime::Backend;
 
 use self::fix::EarlierSweep;
 use self::results_file::{Earlier, ResumedSeeds, earlier, this_build, write_line};
+use super::compose_flags::{ComposeFlags, FILES, FIRST_FILE};
 use super::determinism;
 use super::exit_code::{SUCCESS, UNKNOWN, VIOLATION};
 use super::summary::SweepSummary;
@@ -40,7 +42,10 @@ const SEEDS: Range<u64> = 0..1000;
 #[derive(Args)]
 pub(super) struct SweepArgs {
     /// The mode: see `netsplit list`. For real servers, the scenario file that describes them.
+    #[arg(required = false, required_unless_present = FILES, default_value_if(FILES, ArgPredicate::IsPresent, FIRST_FILE))]
     mode: String,
+    #[command(flatten)]
+    compose: ComposeFlags,
     /// The range of seeds, without the last. Default: 0..1000, or with --minutes without end.
     #[arg(long, value_parser = seed_range, value_name = "A..B")]
     seeds: Option<Range<u64>>,
@@ -121,6 +126,13 @@ impl BlackBoxArgs {
 }
 
 impl SweepArgs {
+    pub(super) fn with_compose_flags(mut self) -> SweepArgs {
+        let scenario = self.compose.apply(self.mode.as_ref(), &mut self.options);
+        self.mode = scenario.to_string_lossy().into_owned();
+
+        self
+    }
+
     /// Writes JUnit XML, if it is asked for.
     fn write_junit(
         &self,

@@ -20,6 +20,7 @@ mod loader;
 mod merge;
 mod mounts;
 mod networks;
+mod process;
 mod profiles;
 mod scalars;
 mod scope;

@@ -15,9 +15,9 @@ use crate::container::service::{Condition, Restart, Service, signal_number};
 /// The keys that have no meaning here: they are about the host, its resources or its protection.
 const PASSED_OVER: &str = "annotations attach blkio_config cap_add cap_drop cgroup cgroup_parent cpu_count cpu_percent cpu_period \
     cpu_quota cpu_rt_period cpu_rt_runtime cpu_shares cpus cpuset credential_spec develop device_cgroup_rules dns dns_opt dns_search \
-    domainname expose group_add init isolation label_file labels logging mac_address mem_reservation mem_swappiness memswap_limit \
+    domainname expose group_add isolation label_file labels logging mac_address mem_reservation mem_swappiness memswap_limit \
     oom_kill_disable oom_score_adj pids_limit platform ports privileged pull_policy pull_refresh_after read_only runtime security_opt \
-    shm_size stdin_open stop_grace_period storage_opt sysctls tty ulimits userns_mode uts volume_driver";
+    shm_size stdin_open storage_opt sysctls ulimits userns_mode uts volume_driver";
 /// The keys that give a container something of the host or of another container. Most programs run without it.
 const UNSIMULATED: [&str; 7] = [
     "devices",
@@ -30,8 +30,8 @@ const UNSIMULATED: [&str; 7] = [
 ];
 /// The other keys, for the message about an unknown one.
 const SIMULATED: &str = "build command configs container_name depends_on deploy entrypoint env_file environment extends extra_hosts \
-    healthcheck hostname image links mem_limit network_mode networks post_start pre_start pre_stop profiles restart scale secrets \
-    stop_signal tmpfs user volumes volumes_from working_dir";
+    healthcheck hostname image init links mem_limit network_mode networks post_start pre_start pre_stop profiles restart scale secrets \
+    stop_grace_period stop_signal tmpfs tty user volumes volumes_from working_dir";
 
 const MOST_REPLICAS: u32 = 250;
 
@@ -160,6 +160,7 @@ impl Reader<'_> {
                     })?);
             }
             "network_mode" if *value == "bridge" => {}
+            "init" | "tty" | "stop_grace_period" => self.read_process(service)?,
             "mem_limit" => service.memory_limit = self.memory_limit(value)?,
             "profiles" => service.profiles = listed(value).iter().filter_map(text_of).collect(),
             _ => self.read_other(service)?,

@@ -331,6 +331,37 @@ mod tests {
     }
 
     #[test]
+    fn whiteout_behind_a_new_folder_removes_its_old_content() {
+        let layers: [&[&str]; 2] = [&["d/old=1", "d/e/old=1"], &["d/e/new=2", ".wh.d="]];
+        assert_eq!(
+            unpacked(&layers),
+            ("outside=kept root/d/e/new=2".into(), true)
+        );
+    }
+
+    #[test]
+    fn layer_can_have_several_frames_of_zstd() {
+        use ruzstd::encoding::{CompressionLevel, compress_to_vec};
+        let (plain, skipped) = (
+            layer(&["a=1", "b=2"]),
+            vec![0x50, 0x2a, 0x4d, 0x18, 2, 0, 0, 0, 7, 7],
+        );
+        let frames = plain.chunks(700).flat_map(|part| {
+            [
+                skipped.clone(),
+                compress_to_vec(part, CompressionLevel::Fastest),
+            ]
+        });
+        let packed = Vec::from_iter(frames.flatten());
+        let digest = |bytes: &[u8]| {
+            let root = tempfile::tempdir().unwrap();
+            Unpacker::new(root.path().into()).unwrap().apply(bytes).ok()
+        };
+        assert_eq!(digest(&packed), Some(digest(&plain).unwrap()));
+        assert_eq!(digest(&packed[..packed.len() - 3]), None);
+    }
+
+    #[test]
     fn links_are_followed_within_the_root() {
         let layers: [&[&str]; 2] = [&["usr/bin/a=1", "bin->/usr/bin"], &["bin/b=2", "c=>bin/a"]];
         assert_eq!(

@@ -5,6 +5,8 @@ use std::net::Ipv4Addr;
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
 
+use netsplit::Span;
+
 use super::health::HealthSettings;
 
 /// A service of a compose file. What it leaves out is the image's.
@@ -44,6 +46,11 @@ pub(crate) struct Service {
     pub(crate) unsimulated: Vec<String>,
     pub(crate) restart: Restart,
     pub(crate) stop_signal: Option<u8>,
+    /// The time after that signal at which it is killed.
+    pub(crate) stop_grace_period: Option<Span>,
+    /// Whether an init has the id 1, and whether its stdio is a terminal.
+    pub(crate) has_init: bool,
+    pub(crate) has_terminal: bool,
     pub(crate) replicas: u32,
     /// It runs only if one of these is active, or if it has none.
     pub(crate) profiles: Vec<String>,

@@ -174,6 +174,7 @@ impl Server {
         match input {
             Input::Fired(Timer::Poll) => return self.poll(run, out),
             Input::Fired(Timer::Health) => return self.check_health(run, out),
+            Input::Fired(Timer::Kill) => self.kill_after_grace(),
             Input::Fired(Timer::Hook) => self.start_hook(run, out),
             Input::Fired(_) => {
                 if let Phase::Waiting(first) = self.phase {
@@ -200,10 +201,7 @@ impl Server {
                 }
             }
             Input::Failed(_) => return false,
-            Input::Quit => {
-                self.is_asked_to_stop = true;
-                self.begin_stop(run, out);
-            }
+            Input::Quit => self.begin_stop(run, out),
             input => {
                 let mut is_admitted = false;
                 let arrival = self.links.receive(run, input, out, |from, port| {

@@ -38,6 +38,8 @@ pub(crate) enum Timer {
     Abandon,
     /// A client gives up a command.
     CommandTimeout,
+    /// A container that was asked to stop is killed.
+    Kill,
     /// A container starts its next hook.
     Hook,
 }

@@ -43,7 +43,7 @@ const COMPOSE: &str = "services:
     depends_on: {prepare: {condition: service_completed_successfully}}
 ";
 
-const CLIENTS: &str = r#"mode = "system"
+pub(crate) const CLIENTS: &str = r#"mode = "system"
 seeds = "0..1"
 duration = "1s"
 workload = { clients = 2, rate = "50/s", keys = 2, mix = { get = 1, put = 1 } }
@@ -55,7 +55,7 @@ client.get = { request = "GET /{{ key }}", value = "json['values'][0]" }
 client.put = { request = "PUT /{{ key }}", body = "{{ value }}" }
 "#;
 
-fn shell(folder: &Folder, script: &str) {
+pub(crate) fn shell(folder: &Folder, script: &str) {
     let status = Command::new("sh")
         .args(["-c", script])
         .current_dir(&folder.0)
@@ -63,7 +63,7 @@ fn shell(folder: &Folder, script: &str) {
     assert!(status.is_ok_and(|status| status.success()), "{script}");
 }
 
-fn built() -> Folder {
+pub(crate) fn built() -> Folder {
     let folder = Folder::new();
     shell(&folder, BUILD);
     folder
@@ -76,7 +76,7 @@ fn put_scenario(folder: &Folder, class: &str) {
     );
 }
 
-fn digest(printed: &str) -> Option<&str> {
+pub(crate) fn digest(printed: &str) -> Option<&str> {
     printed.rsplit_once("digest ")?.1.get(..16)
 }
 
@@ -134,14 +134,26 @@ fn image_comes_from_an_engine_once_and_a_missing_one_has_its_command() {
         .expect(
             "run compose.yaml",
             3,
-            &["compose.yaml:2", "`docker pull store:1`"],
+            &["compose.yaml:2", "`docker compose -f compose.yaml pull a`"],
         );
     folder
         .put("built.yaml", "name: p\nservices:\n  a: {build: .}\n")
-        .expect("run built.yaml", 3, &["docker build -t p-a"]);
+        .expect("run built.yaml", 3, &["`p-a` is missing", "build a`"]);
     folder.put("engine/podman", "#!/bin/sh\nif [ $1 = save ]; then /bin/cat engine/store.tar && /bin/rm engine/store.tar; else echo id; fi");
     put_scenario(&folder, "image = 'store:1'");
     (0..2).for_each(|_| drop(folder.expect("run store.toml", 0, &[])));
+}
+
+fn image_is_found_by_the_name_that_podman_builds_and_with_a_digest() {
+    let folder = built();
+    shell(
+        &folder,
+        r#"sed -i 's,"store:1",&\, "localhost/p_a:latest",' manifest.json; tar -cf images/store.tar *.json layer.tar"#,
+    );
+    let compose = "name: p\nservices:\n  a: {build: .}\n  b: {image: 'store:1@sha256:0123'}\n";
+    folder
+        .put("compose.yaml", compose)
+        .expect("run compose.yaml", 2, &["nothing was tested"]);
 }
 
 fn damaged_layer_is_refused() {
@@ -234,7 +246,7 @@ fn service_that_is_named_like_a_node_keeps_its_name() {
     let scenario = "mode = 'system'\nfault = [{ at = '0s', for = '9s', crash = 'n1' }]\noptions.compose = 'compose.yaml'\nexpect.untested = 'setup'";
     folder
         .put("test.toml", scenario)
-        .expect("run test.toml", 0, &["n1 as n1"]);
+        .expect("run test.toml", 0, &["control, n1, tester ("]);
     let unsignalled = scenario.replace("expect.untested = 'setup'", "");
     folder
         .put("test.toml", &unsignalled)
@@ -275,7 +287,7 @@ fn scenario_adds_a_workload_and_faults_to_a_compose_file() {
     };
     folder
         .put("test.toml", &scenario("crash"))
-        .expect("run test.toml", 0, &["db as n1"]);
+        .expect("run test.toml", 0, &["db ("]);
     folder.put("test.toml", &scenario("power_loss")).expect(
         "run test.toml --seeds 0..6",
         1,
@@ -293,6 +305,7 @@ pub(crate) fn all() -> Vec<Trial> {
         image_runs_as_it_is_configured_and_has_one_digest_wherever_it_is,
         folder_is_an_image_that_shows_nothing_of_the_machine,
         image_comes_from_an_engine_once_and_a_missing_one_has_its_command,
+        image_is_found_by_the_name_that_podman_builds_and_with_a_digest,
         damaged_layer_is_refused,
         results_and_shrunk_files_know_their_variables,
         service_that_is_named_like_a_node_keeps_its_name,

@@ -2,6 +2,7 @@
 
 mod abandoning;
 mod commands;
+mod compose_files;
 mod explanations;
 mod extends;
 mod faults;
@@ -14,6 +15,7 @@ mod misbehaviour;
 mod operators;
 mod relays;
 mod scenario;
+mod service_names;
 mod stopped;
 mod supervision;
 mod sweeps;
@@ -68,9 +70,11 @@ fn main() -> ExitCode {
         extends::all,
         harness::all,
         images::all,
+        compose_files::all,
         last_write_wins::all,
         matrix::all,
         relays::all,
+        service_names::all,
         stopped::all,
         supervision::all,
         sweeps::all,

@@ -78,6 +78,7 @@ impl Server {
 
     /// Runs `pre_stop`, and then sends the signal that asks the server to end.
     pub(super) fn begin_stop(&mut self, run: &mut Run, out: &mut Outbox<System>) {
+        self.is_asked_to_stop = true;
         (run.post_started.entry(self.me)).and_modify(|state| *state = PostStart::DueAgain);
         self.hooks = Some(Hooks::new(Stage::PreStop));
         self.start_hook(run, out);
@@ -164,17 +165,8 @@ impl Server {
             if hooks.delays_readiness {
                 self.become_ready(run, out);
             }
-            return;
-        }
-        let own = self
-            .installation
-            .container
-            .as_ref()
-            .and_then(|container| container.stop_signal);
-        let signal = own.unwrap_or(self.system.class(self.me).stop_signal.number());
-        match &self.hosted {
-            Some(hosted) => hosted.node.signal(signal),
-            None => out.stop("was asked to stop"),
+        } else {
+            self.ask_to_stop(out);
         }
     }
 }
