@@ -44,7 +44,7 @@ fn hooks_run_when_compose_would_run_them() {
         "services: {store: {restart: always}}",
     );
     assert_eq!(counts(&trace(&folder, "crash = 'store'")), [1, 0]);
-    assert_eq!(counts(&trace(&folder, "restart = 'store'")), [2, 1]);
+    assert_eq!(counts(&trace(&folder, "stop = 'store'")), [2, 1]);
 }
 
 fn start_that_fails_by_a_hook_or_for_a_device_convicts_nobody() {
