@@ -14,6 +14,8 @@ pub struct Host {
     pub durable: FlushId,
     /// How often the machine has lost power.
     pub power_losses: u32,
+    /// How often a disk that it shares with other machines has.
+    pub shared_power_losses: u32,
     /// How often its disk has been wiped.
     pub wipes: u32,
     /// Whether a fault has stopped its program. The process still gets its inputs, as a kernel does.
@@ -40,6 +42,8 @@ pub enum MachineEvent {
     Command(String),
     /// The machine has got another address. This and the next event follow a boot.
     NewAddress,
+    /// Another machine has done something on their shared disk for which the program may wait.
+    SharedDisk,
     /// A file has been damaged.
     Damage {
         /// The pattern of the files that may be hit; none for all.

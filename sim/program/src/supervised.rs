@@ -53,8 +53,8 @@ pub(crate) struct Reports {
     last: BTreeMap<NodeId, (Report, bool)>,
     exceeded_limits: BTreeSet<String>,
     code_files: BTreeSet<PathBuf>,
-    /// The first change in a mount that two nodes have: the node, the path, and the name of the mount.
-    shared_change: Option<(NodeId, PathBuf, String)>,
+    /// The first socket or named pipe in a shared mount by which a node has tried to reach another.
+    unshared: Option<(NodeId, String)>,
     /// The ports that a server has bound only for IPv6 and so has not served at, with whether another node has tried.
     ipv6_only: BTreeMap<(NodeId, u16), bool>,
 }
@@ -67,11 +67,8 @@ impl Reports {
         self.survived.append(&mut report.survived);
         self.exceeded_limits.append(&mut report.exceeded_limits);
         self.code_files.append(&mut report.code_files);
-        let change = report
-            .shared_changes
-            .pop_first()
-            .map(|(name, path)| (node, path, name));
-        self.shared_change = self.shared_change.take().or(change);
+        let unshared = report.unshared.pop_first().map(|name| (node, name));
+        self.unshared = self.unshared.take().or(unshared);
         for (port, is_tried) in &report.ipv6_only_ports {
             if *is_tried || !report.has_served {
                 *self.ipv6_only.entry((node, *port)).or_default() |= is_tried;
@@ -173,15 +170,14 @@ impl Reports {
         }
     }
 
-    /// Makes any result UNKNOWN if a node has changed a mount that another has, since that one has not seen the change.
-    fn refuse_shared_change(&self, run: &mut Run) {
-        let Some((node, path, name)) = &self.shared_change else {
+    /// Makes any result UNKNOWN if a node has tried to reach another through a shared mount, since no bytes pass there.
+    fn refuse_unshared(&self, run: &mut Run) {
+        let Some((node, name)) = &self.unshared else {
             return;
         };
-        let path = printable(path.as_os_str().as_encoded_bytes(), 200);
         let why = format!(
-            "a folder that nodes share cannot be simulated: {node} has changed {path} in the mount {name}. \
-             Give each node a folder of its own, or put the files there before the run"
+            "{node} has tried to reach another node through {}, which cannot be simulated: let them talk over TCP",
+            printable(name, 300)
         );
         match run.violations.is_empty() {
             true => run.make_unknown(why),
@@ -200,8 +196,8 @@ impl Reports {
         run.executed = Executed::of(&self.code_files);
         if let Some(trouble) = trouble {
             run.make_unknown(trouble.to_owned());
-        } else if self.shared_change.is_some() {
-            self.refuse_shared_change(run);
+        } else if self.unshared.is_some() {
+            self.refuse_unshared(run);
         } else if !run.violations.is_empty()
             && let Some(excuse) = self.excuse(run)
         {

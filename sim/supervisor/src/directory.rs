@@ -10,7 +10,10 @@ use std::sync::{Arc, LazyLock, Mutex, MutexGuard, OnceLock, PoisonError};
 use tempfile::TempDir;
 
 use crate::system::{self, Ledger};
-use crate::{DiskAccess, DiskFault, FileEvent, FileState, Harm, Root, SyncId};
+use crate::{DiskAccess, DiskFault, FileEvent, FileState, Harm, Root, SharedNews, Sharer, SyncId};
+
+/// What the files of a [`Directory`] may take, unless it has another [limit](Directory::set_limit).
+pub const DISK_BYTES: u64 = 1 << 30;
 
 /// How the names of these directories begin. Guests do not see such names.
 pub(crate) const PREFIX: &str = "netsplit-node-";
@@ -58,6 +61,8 @@ struct Shared {
     /// Most nodes never write. They cost no directory.
     root: OnceLock<TempDir>,
     ledger: Mutex<Ledger>,
+    /// The storage of its shared mounts, and what it is there.
+    sharing: OnceLock<(Directory, Sharer)>,
 }
 
 impl Directory {
@@ -73,9 +78,51 @@ impl Directory {
         directory
     }
 
+    /// The same for a storage that nodes [share](Self::share). It begins with the mounts of this root.
+    pub fn for_sharing(root: Root) -> Self {
+        let directory = Self::with_disk();
+        directory.set_root(root);
+        directory.ledger().add_peers();
+        directory
+    }
+
+    /// Lets the [shared mounts](crate::MountKind::Shared) of its root lead to a storage. Call it once, before its first guest starts.
+    ///
+    /// The methods for accesses, syncs, faults and files then cover the storage too. A wipe and a power loss do not. The guests of one
+    /// storage must belong to one thread.
+    pub fn share(&self, storage: &Self, sharer: Sharer) {
+        self.0.sharing.get_or_init(|| (storage.clone(), sharer));
+    }
+
+    /// That storage.
+    pub fn shared_storage(&self) -> Option<&Self> {
+        self.sharing().map(|(storage, _)| storage)
+    }
+
+    /// Whether a path of its guests leads to that storage.
+    pub fn is_shared(&self, path: &Path) -> bool {
+        self.ledger()
+            .root()
+            .is_some_and(|root| root.shared_path(path).is_some())
+    }
+
+    /// Takes what the guests of that storage mean for each other. Call it after each step of one, and after its end.
+    pub fn take_shared_news(&self) -> SharedNews {
+        let news = self
+            .shared_storage()
+            .map(|storage| storage.ledger().take_news());
+        news.unwrap_or_default()
+    }
+
+    /// Sets what its files may take in all. A change beyond that fails with `ENOSPC`, and the [`Report`](crate::Report) says so.
+    pub fn set_limit(&self, bytes: u64) {
+        self.ledger().set_limit(bytes);
+    }
+
     /// Makes the disk keep what ext4 keeps, which is more than POSIX asks for.
     pub fn follow_ext4(&self) {
-        self.ledger().follow_ext4();
+        self.with_storage()
+            .for_each(|directory| directory.ledger().follow_ext4());
     }
 
     /// Lets its guests see this root in place of the machine's files. Call it while no guest runs.
@@ -95,7 +142,28 @@ impl Directory {
 
     /// Makes a durable file at an absolute path of the guest, with the folders above it. It may be executed if it begins with `#!`.
     pub fn put_file(&self, path: &Path, bytes: &[u8]) -> io::Result<()> {
-        system::put_file(self, path, bytes)
+        let mode = if bytes.starts_with(b"#!") {
+            0o700
+        } else {
+            0o600
+        };
+        self.put_file_with_mode(path, bytes, mode)
+    }
+
+    /// The same with these permissions.
+    pub fn put_file_with_mode(&self, path: &Path, bytes: &[u8], mode: u32) -> io::Result<()> {
+        system::put_file(self, path, bytes, mode)
+    }
+
+    /// The bytes of a file that a guest has written, also in a shared mount, by a path as a [`DiskAccess`] has it.
+    pub fn read_file(&self, path: &Path) -> io::Result<Vec<u8>> {
+        let shared = self.ledger().root().and_then(|root| root.shared_path(path));
+        let (directory, path) = self
+            .shared_storage()
+            .zip(shared.as_deref())
+            .unwrap_or((self, path));
+        let folder = directory.existing().ok_or(io::ErrorKind::NotFound)?;
+        fs::read(folder.join(path.strip_prefix("/").unwrap_or(path)))
     }
 
     /// Makes all files durable at once, as an operator does who has installed a node. Those in memory come back whenever that is emptied.
@@ -113,37 +181,57 @@ impl Directory {
 
     /// Takes what guests have asked of the disk.
     pub fn take_accesses(&self) -> Vec<DiskAccess> {
-        self.ledger().take_accesses()
+        let mut accesses = self.ledger().take_accesses();
+        accesses.append(&mut self.take_shared_accesses());
+        accesses
     }
 
     /// Lets its disk note all that happens to its files, also in a power loss. That changes no run.
     pub fn keep_story(&self) {
-        self.ledger().keep_story();
+        self.with_storage()
+            .for_each(|directory| directory.ledger().keep_story());
     }
 
     /// Takes what it has noted, in order.
     pub fn take_story(&self) -> Vec<FileEvent> {
-        self.ledger().take_story()
+        let mut story = self.ledger().take_story();
+        story.append(&mut self.take_shared_story());
+        story
     }
 
     /// The files on its disk, and those that are not yet.
     pub fn files(&self) -> io::Result<Vec<FileState>> {
-        self.ledger().file_states()
+        let mut files = self.ledger().file_states()?;
+        for file in self.shared_storage().map_or(Ok(Vec::new()), Self::files)? {
+            files.extend(
+                self.visible_path(&file.path)
+                    .map(|path| FileState { path, ..file }),
+            );
+        }
+        Ok(files)
     }
 
-    /// Begins or ends a fault that refuses writes.
+    /// Begins or ends a fault that refuses writes. On a shared storage it lasts until this is called for another node.
     pub fn set_fault(&self, fault: Option<DiskFault>) {
-        self.ledger().set_fault(fault);
+        self.with_storage()
+            .for_each(|directory| directory.ledger().set_fault(fault));
     }
 
     /// Makes durable what this sync and all earlier ones cover.
     pub fn persist(&self, last: SyncId) {
-        self.ledger().persist(last, None);
+        self.end_syncs(last, None);
     }
 
     /// Makes only a random part of that durable. As in Linux, no later sync writes the rest, though the guest still reads it.
     pub fn persist_partly(&self, last: SyncId, seed: u64) {
-        self.ledger().persist(last, Some(seed));
+        self.end_syncs(last, Some(seed));
+    }
+
+    fn end_syncs(&self, last: SyncId, failure: Option<u64>) {
+        self.ledger().persist((0, last), failure);
+        if let Some((storage, sharer)) = self.sharing() {
+            storage.ledger().persist((sharer.number, last), failure);
+        }
     }
 
     /// Leaves what was synced, and for half of the seeds a random part of the rest. It also
@@ -159,7 +247,20 @@ impl Directory {
         seed: u64,
         may_hit: impl Fn(&Path) -> bool,
     ) -> io::Result<Option<(PathBuf, u64)>> {
-        system::damage(self, harm, seed, &may_hit)
+        let own = || system::damage(self, harm, seed, &may_hit);
+        let Some(storage) = self.shared_storage() else {
+            return own();
+        };
+        if seed.is_multiple_of(2)
+            && let Some(hit) = own()?
+        {
+            return Ok(Some(hit));
+        }
+        let may_hit = |path: &Path| self.visible_path(path).is_some_and(|path| may_hit(&path));
+        match system::damage(storage, harm, seed, &may_hit)? {
+            Some((path, offset)) => Ok(self.visible_path(&path).map(|path| (path, offset))),
+            None => own(),
+        }
     }
 
     /// Where the files really are. A guest never sees this path. The directory is made unless it exists.
@@ -196,6 +297,16 @@ impl Directory {
     pub(crate) fn existing(&self) -> Option<&Path> {
         system::go_home();
         self.0.root.get().map(TempDir::path)
+    }
+
+    pub(crate) fn sharing(&self) -> Option<&(Self, Sharer)> {
+        system::go_home();
+        self.0.sharing.get()
+    }
+
+    /// This directory, and its shared storage if it has one.
+    pub(crate) fn with_storage(&self) -> impl Iterator<Item = &Self> {
+        [self].into_iter().chain(self.shared_storage())
     }
 
     pub(crate) fn ledger(&self) -> MutexGuard<'_, Ledger> {

@@ -55,8 +55,9 @@
 //! | `refusals`, `shortage`, `endless_loop` | whether a failure is the guest's, the supervisor's or the machine's |
 //! | `waits`, `missing` | where a guest hangs, and which programs it lacks |
 //! | `calls/` | the table of system calls, their handlers and their trace |
-//! | `lookup`, `overlay`, `ledger`, `mappings` | paths and files |
-//! | `mounts`, `scratch_folders` | file systems in memory, and the node's own `/tmp` |
+//! | `lookup`, `view`, `overlay`, `ledger`, `space`, `mappings` | paths and files |
+//! | `peers`, `neighbours` | locks, watches and futexes in a storage that nodes share |
+//! | `mounts`, `scratch_folders` | its file systems, and the node's own `/tmp` |
 //! | `sdk` | the library that the SDKs of Antithesis load |
 //! | `disk/` | what a power loss leaves of them |
 //! | `net/` | sockets, and the names of hosts |
@@ -75,6 +76,7 @@ mod other_system;
 mod program;
 mod report;
 mod root;
+mod sharing;
 mod snapshot;
 mod start;
 
@@ -83,7 +85,7 @@ use linux as system;
 #[cfg(not(supervised))]
 use other_system as system;
 
-pub use directory::{Directory, remove_directories_before_exit};
+pub use directory::{DISK_BYTES, Directory, remove_directories_before_exit};
 pub use disk::{DiskAccess, DiskFault, FileEvent, FileState, Harm, Loss, SyncId, Unsynced};
 pub use ending::{Crash, Ending, MissingProgram};
 pub use error::StartError;
@@ -91,7 +93,8 @@ pub use guest::{CommandId, Guest, HISTORY_FILE, Pace, SDK_FILE, Step};
 pub use network::{Arrival, ConnectionId, Departure, Hosts, Network, Segment, WINDOW_BYTES};
 pub use program::{Identity, Program};
 pub use report::Report;
-pub use root::{MountKind, Root, RootedCommand};
+pub use root::{MountKind, MountPoint, Root, RootedCommand};
+pub use sharing::{SharedNews, Sharer};
 pub use snapshot::Snapshot;
 pub use start::{Clock, Limits, Start};
 pub use system::Heap;

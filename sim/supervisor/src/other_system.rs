@@ -31,7 +31,19 @@ impl Ledger {
 
     pub(crate) fn set_root(&mut self, _root: crate::Root) {}
 
+    pub(crate) fn root(&self) -> Option<&crate::Root> {
+        None
+    }
+
+    pub(crate) fn set_limit(&mut self, _bytes: u64) {}
+
     pub(crate) fn add_disk(&mut self) {}
+
+    pub(crate) fn add_peers(&mut self) {}
+
+    pub(crate) fn take_news(&mut self) -> crate::SharedNews {
+        crate::SharedNews::default()
+    }
 
     pub(crate) fn follow_ext4(&mut self) {}
 
@@ -51,7 +63,7 @@ impl Ledger {
 
     pub(crate) fn set_fault(&mut self, _fault: Option<DiskFault>) {}
 
-    pub(crate) fn persist(&mut self, _last: SyncId, _failure: Option<u64>) {}
+    pub(crate) fn persist(&mut self, _last: (usize, SyncId), _failure: Option<u64>) {}
 }
 
 pub(crate) fn table_of_calls() -> String {
@@ -82,7 +94,7 @@ pub(crate) fn ensure_folder(_: &Directory, _path: &Path, _mode: u32) -> io::Resu
     Err(io::Error::other(StartError::OtherSystem))
 }
 
-pub(crate) fn put_file(_: &Directory, _path: &Path, _bytes: &[u8]) -> io::Result<()> {
+pub(crate) fn put_file(_: &Directory, _path: &Path, _bytes: &[u8], _mode: u32) -> io::Result<()> {
     Err(io::Error::other(StartError::OtherSystem))
 }
 
@@ -142,11 +154,11 @@ pub(crate) struct Frozen {
 }
 
 impl Frozen {
-    pub(crate) fn of(_: &Directory, _: Option<&Machine>) -> Option<Self> {
+    pub(crate) fn of_all(_: &[(&Directory, Option<&Machine>)]) -> Option<Self> {
         None
     }
 
-    pub(crate) fn thaw(&self, _: &Directory) -> Option<Option<Machine>> {
+    pub(crate) fn thaw_all(&self) -> Option<Vec<(Directory, Option<Machine>)>> {
         None
     }
 }

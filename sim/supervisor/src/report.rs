@@ -19,8 +19,8 @@ pub struct Report {
     pub has_served: bool,
     /// The limits of the supervisor at which a call has failed, such as `256 processes`.
     pub exceeded_limits: BTreeSet<String>,
-    /// The first path that it has changed in each [shared mount](crate::MountKind::Shared), by the name of that. No other node sees it.
-    pub shared_changes: BTreeMap<String, PathBuf>,
+    /// The sockets and named pipes in a [shared mount](crate::MountKind::Shared) by which it has tried to reach another node, in vain.
+    pub unshared: BTreeSet<String>,
     /// The ports that it has bound for IPv6 only, which no other node speaks. Each says whether one has tried to reach it.
     pub ipv6_only_ports: BTreeMap<u16, bool>,
     /// The files of the machine that it has executed or loaded. Those that it has only read count unless they are the system's.

@@ -10,8 +10,23 @@ pub struct Root {
     pub folder: PathBuf,
     /// Further files and folders: each path in the guest, and the real one. Neither has links.
     pub mounts: Vec<(PathBuf, PathBuf)>,
-    /// The kind of each mount, also of those that have no real path, by its path in the guest. The innermost counts.
-    pub kinds: Vec<(PathBuf, MountKind)>,
+    /// Its further file systems, also those that have no real path.
+    pub points: Vec<MountPoint>,
+    /// The size of the file system around them, if that has one.
+    pub size_bytes: Option<u64>,
+}
+
+/// A file system with a device number of its own.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct MountPoint {
+    /// Its path in the guest, without links.
+    pub target: PathBuf,
+    /// What becomes of the changes in it.
+    pub kind: MountKind,
+    /// Whether they fail with `EROFS`.
+    pub is_read_only: bool,
+    /// The bytes of its files beyond which they fail with `ENOSPC`.
+    pub size_bytes: Option<u64>,
 }
 
 /// What becomes of the changes below a path.
@@ -22,8 +37,25 @@ pub enum MountKind {
     /// They stay in memory, as in a `tmpfs`, which hides what the root has there. See
     /// [`Directory::empty_memory`](crate::Directory::empty_memory).
     Memory,
-    /// They go to the node's disk, though other nodes should see them. The [`Report`](crate::Report) has them under this name.
-    Shared(String),
+    /// They go to this path of the storage that the node [shares](crate::Directory::share) with others.
+    Shared(PathBuf),
+}
+
+impl MountPoint {
+    /// One that can be written, and has no size.
+    pub fn new(target: impl Into<PathBuf>, kind: MountKind) -> Self {
+        Self {
+            target: target.into(),
+            kind,
+            is_read_only: false,
+            size_bytes: None,
+        }
+    }
+}
+
+/// The path that lies as far below `to` as `path` does below `from`.
+pub(crate) fn moved(path: &Path, from: &Path, to: &Path) -> Option<PathBuf> {
+    Some(to.iter().chain(path.strip_prefix(from).ok()?).collect())
 }
 
 impl Root {
@@ -32,18 +64,41 @@ impl Root {
         Self {
             folder,
             mounts: Vec::new(),
-            kinds: Vec::new(),
+            points: Vec::new(),
+            size_bytes: None,
         }
     }
 
-    /// The innermost of its [`kinds`](Self::kinds) that has a path. Of two at one place the later one counts.
-    pub fn mount_of(&self, path: &Path) -> Option<(&Path, &MountKind)> {
-        let around = self
-            .kinds
-            .iter()
-            .filter(|(target, _)| path.starts_with(target));
-        let innermost = around.max_by_key(|(target, _)| target.as_os_str().len());
-        innermost.map(|(target, kind)| (&**target, kind))
+    /// The innermost of its [`points`](Self::points) that has a path. Of two at one place the later one counts.
+    pub fn mount_of(&self, path: &Path) -> Option<&MountPoint> {
+        let points = self.points.iter();
+        let around = points.filter(|point| path.starts_with(&point.target));
+        around.max_by_key(|point| point.target.as_os_str().len())
+    }
+
+    /// The paths at which something is mounted.
+    pub fn targets(&self) -> impl Iterator<Item = &Path> {
+        let real = self.mounts.iter().map(|(target, _)| &**target);
+        real.chain(self.points.iter().map(|point| &*point.target))
+    }
+
+    /// Where the shared storage has what a guest knows by this path, if it does.
+    pub(crate) fn shared_path(&self, path: &Path) -> Option<PathBuf> {
+        let point = self.mount_of(path)?;
+        match &point.kind {
+            MountKind::Shared(place) => moved(path, &point.target, place),
+            _ => None,
+        }
+    }
+
+    /// The reverse. Several mounts can lead to one file.
+    pub(crate) fn paths_of_shared(&self, shared: &Path) -> impl Iterator<Item = PathBuf> {
+        self.points.iter().filter_map(move |point| {
+            let MountKind::Shared(place) = &point.kind else {
+                return None;
+            };
+            moved(shared, place, &point.target).filter(|path| self.mount_of(path) == Some(point))
+        })
     }
 
     /// Where the machine has what a guest knows by this path, which has no links.
@@ -62,14 +117,7 @@ impl Root {
     pub fn guest_path(&self, real: &Path) -> Option<PathBuf> {
         let mounts = self.mounts.iter().map(|(target, real)| (&**target, real));
         let mut all = [(Path::new("/"), &self.folder)].into_iter().chain(mounts);
-        all.find_map(|(target, folder)| {
-            Some(
-                target
-                    .iter()
-                    .chain(real.strip_prefix(folder).ok()?)
-                    .collect(),
-            )
-        })
+        all.find_map(|(target, folder)| moved(real, folder, target))
     }
 }
 

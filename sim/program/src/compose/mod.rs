@@ -9,6 +9,7 @@ mod networks;
 mod profiles;
 mod secrets;
 mod service;
+mod sharing;
 mod variables;
 
 use std::path::Path;
@@ -93,9 +94,8 @@ impl Project {
             inactive,
         };
         project.add_links()?;
-        project.check_volumes()?;
         project.check_dependencies()?;
-        project.find_shared_mounts();
+        project.share_mounts()?;
         Ok(project)
     }
 

@@ -1,22 +1,22 @@
-//! The volumes, bind mounts, secrets and configs of a project's services.
+//! The volumes, bind mounts, secrets and configs of a service.
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf};
 
-use netsplit::SortedMap;
 use netsplit_testbed::scenario::ScenarioError;
 use serde_norway::Value;
 
-use super::service::Reader;
-use super::{Project, inputs};
-use crate::container::service::{Mount, Service, Shared};
+use super::file::text_of;
+use super::service::{Reader, bytes, listed};
+use crate::container::service::{Mount, Service, TextFile};
 
 /// The keys of a volume in its long form.
-const VOLUME_KEYS: [&str; 7] = [
+const VOLUME_KEYS: [&str; 8] = [
     "type",
     "source",
     "target",
     "read_only",
+    "consistency",
     "bind",
     "volume",
     "tmpfs",
@@ -24,190 +24,268 @@ const VOLUME_KEYS: [&str; 7] = [
 
 const MOST_MOUNTS: usize = 256;
 
+/// The value of `NAME=` among the options of a mount, as in `rw,size=64m`.
+fn option<'a>(options: &'a str, name: &str) -> Option<&'a str> {
+    let mut pairs = options.split(',').filter_map(|pair| pair.split_once('='));
+    pairs.find_map(|(key, value)| (key.trim() == name).then_some(value))
+}
+
+fn has_flag(options: &str, flag: &str) -> bool {
+    options.split(',').any(|option| option.trim() == flag)
+}
+
 impl Reader<'_> {
+    /// Reads one of the keys of a service that are about its files.
+    pub(super) fn read_storage(&self, service: &mut Service) -> Result<(), ScenarioError> {
+        match self.path[2] {
+            "shm_size" => service.shm_bytes = self.size(self.value)?,
+            "storage_opt" => service.root_bytes = self.size(&self.value["size"])?,
+            key => {
+                for item in listed(self.value) {
+                    match key {
+                        "volumes_from" => service.volumes_from.push(self.lender(item)?),
+                        "volumes" => self.add_mount(self.volume(item)?, service)?,
+                        "tmpfs" => self.add_mount(self.tmpfs(item)?, service)?,
+                        _ => self.add_secret(item, service)?,
+                    }
+                }
+            }
+        }
+        Ok(())
+    }
+
     /// Adds a mount in place of an earlier one at its target, as `extends` needs it.
-    pub(super) fn add_mount(
-        &self,
-        item: &Value,
-        service: &mut Service,
-    ) -> Result<(), ScenarioError> {
-        let (key, mount) = (self.path[2], self.mount(item)?);
+    fn add_mount(&self, mount: Mount, service: &mut Service) -> Result<(), ScenarioError> {
         if service.mounts.len() >= MOST_MOUNTS {
             return Err(self.invalid(format!("a service can have {MOST_MOUNTS} mounts")));
         }
-        let options = item.as_str().and_then(|text| text.splitn(3, ':').nth(2));
-        let is_read_only = ["secrets", "configs"].contains(&key)
-            || item["read_only"] == true
-            || options.is_some_and(|options| options.split(',').any(|option| option == "ro"));
-        // The usual way to a volume in memory that has a name.
-        let volume = item.as_str().and_then(|text| text.split(':').next());
-        let volume =
-            &self.file.top["volumes"][volume.or(item["source"].as_str()).unwrap_or_default()];
-        let is_tmpfs = key == "tmpfs"
-            || item["type"] == "tmpfs"
-            || mount.volume.is_some() && volume["driver_opts"]["type"] == "tmpfs";
-        service.mounts.retain(|other| other.target != mount.target);
-        for (targets, is_one) in [
-            (&mut service.tmpfs, is_tmpfs),
-            (&mut service.read_only, is_read_only),
-        ] {
-            targets.retain(|target| *target != mount.target);
-            targets.extend(is_one.then(|| mount.target.clone()));
-        }
+        service.unmount(&mount.target);
         service.mounts.push(mount);
         Ok(())
     }
 
-    /// The source and the target of an item of `volumes`, and whether the source is a path.
-    fn volume(&self, item: &Value) -> Result<(Option<String>, PathBuf, bool), ScenarioError> {
-        if let Some(text) = item.as_str() {
-            return Ok(match Vec::from_iter(text.split(':'))[..] {
-                [source, target, ..] => (
-                    Some(source.to_owned()),
-                    target.into(),
-                    source.starts_with(['.', '/', '~']),
-                ),
-                _ => (None, text.into(), false),
-            });
+    /// A size in bytes. Zero stands for none, as under Docker.
+    fn size(&self, value: &Value) -> Result<Option<u64>, ScenarioError> {
+        if value.is_null() {
+            return Ok(None);
         }
-        let help = "write SOURCE:TARGET, or a mapping with `type` and `target`";
-        let keys: BTreeMap<String, Value> = self.typed(item, help)?;
-        if let Some(key) = keys.keys().find(|key| !VOLUME_KEYS.contains(&key.as_str())) {
-            let known = VOLUME_KEYS.join(", ");
-            return Err(self.invalid(format!("remove `{key}`: a volume has the keys {known}")));
-        }
-        self.typed::<Option<bool>>(&item["read_only"], "write true or false as `read_only`")?;
-        Ok((
-            self.typed(&item["source"], help)?,
-            self.typed(&item["target"], help)?,
-            self.typed::<String>(&item["type"], help)? == "bind",
-        ))
+        let size = bytes(&self.text(value)?);
+        let size = size.ok_or_else(|| self.invalid("write a size such as 512m or 1.5g"))?;
+        Ok((size > 0).then_some(size))
     }
 
-    fn mount(&self, item: &Value) -> Result<Mount, ScenarioError> {
-        let (source, target, is_file) = match self.path[2] {
-            "tmpfs" => (
-                None,
-                self.text(item)?
-                    .split(':')
-                    .next()
-                    .unwrap_or_default()
-                    .into(),
-                false,
-            ),
-            "volumes" => self.volume(item)?,
-            kind => {
-                let name = self.text(item.get("source").unwrap_or(item))?;
-                let file = self.file.top[kind][&name]["file"].as_str();
-                let file = file.ok_or_else(|| {
-                    let name = self.file.conceal(&format!("`{name}`"));
-                    self.file
-                        .refuse(&self.path, format!("give {name} a `file` under `{kind}`"))
-                })?;
-                let folder = PathBuf::from(if kind == "secrets" {
-                    "/run/secrets"
-                } else {
-                    "/"
-                });
-                (
-                    Some(file.to_owned()),
-                    folder.join(item["target"].as_str().unwrap_or(&name)),
-                    true,
-                )
-            }
-        };
-        if is_file
-            && source
-                .as_ref()
-                .is_some_and(|source| source.ends_with(".sock"))
+    /// The size among the options of a `tmpfs`. A share of the machine's memory sets none.
+    fn size_option(&self, options: &str) -> Result<Option<u64>, ScenarioError> {
+        let size = option(options, "size").filter(|size| !size.ends_with('%'));
+        self.size(&size.map_or(Value::Null, Value::from))
+    }
+
+    /// A truth value, which is a string if it comes from a variable.
+    fn switch(&self, value: &Value, key: &str) -> Result<Option<bool>, ScenarioError> {
+        match text_of(&value[key])
+            .map(|text| text.to_ascii_lowercase())
+            .as_deref()
         {
-            return Err(self.file.refuse(
-                &self.path,
-                "remove the socket: a node reaches nothing outside the simulation",
-            ));
+            None if value[key].is_null() => Ok(None),
+            Some("true" | "yes" | "y" | "on") => Ok(Some(true)),
+            Some("false" | "no" | "n" | "off") => Ok(Some(false)),
+            _ => Err(self.invalid(format!("write true or false as `{key}`"))),
         }
-        let real = |source: &String| match source.strip_prefix("~/").zip(std::env::home_dir()) {
+    }
+
+    /// An item of `volumes_from`: the other service, and whether its mounts are only read here.
+    fn lender(&self, item: &Value) -> Result<(String, bool), ScenarioError> {
+        let text = self.text(item)?;
+        let text = text.strip_prefix("container:").unwrap_or(&text);
+        match text.split_once(':').unwrap_or((text, "rw")) {
+            (name, access @ ("ro" | "rw")) => Ok((name.to_owned(), access == "ro")),
+            _ => Err(self.invalid("write SERVICE, SERVICE:ro or SERVICE:rw")),
+        }
+    }
+
+    fn tmpfs(&self, item: &Value) -> Result<Mount, ScenarioError> {
+        let text = self.text(item)?;
+        let (target, options) = text.split_once(':').unwrap_or((&text, ""));
+        Ok(Mount {
+            target: target.into(),
+            is_in_memory: true,
+            is_read_only: has_flag(options, "ro"),
+            size_bytes: self.size_option(options)?,
+            ..Mount::default()
+        })
+    }
+
+    /// A mount of a file or a folder of the machine.
+    fn bind(&self, source: &str) -> Result<Mount, ScenarioError> {
+        if source.ends_with(".sock") {
+            let help = "remove the socket: a node reaches nothing outside the simulation";
+            return Err(self.file.refuse(&self.path, help));
+        }
+        let source = match Path::new(source)
+            .strip_prefix("~")
+            .ok()
+            .zip(std::env::home_dir())
+        {
             Some((rest, home)) => home.join(rest),
             None => self.file.folder.join(source),
         };
         Ok(Mount {
-            target,
-            source: source.as_ref().filter(|_| is_file).map(real),
-            volume: source
-                .filter(|_| !is_file)
-                .map(|name| format!("{}_{name}", self.project)),
+            source: Some(source),
+            ..Mount::default()
         })
     }
-}
 
-impl Project {
-    /// Tells each service which parts of its writable bind mounts another node has too.
-    pub(super) fn find_shared_mounts(&mut self) {
-        let mut binds = Vec::new();
-        for (index, service) in self.services.iter().enumerate() {
-            for (mount, source) in service
-                .mounts
-                .iter()
-                .filter_map(|mount| Some((mount, mount.source.as_ref()?)))
-            {
-                let real = source
-                    .canonicalize()
-                    .unwrap_or_else(|_| source.components().collect());
-                let name = inputs::relative(source, &self.file.folder)
-                    .unwrap_or_else(|| source.display().to_string());
-                binds.push((
-                    index,
-                    mount.target.clone(),
-                    real,
-                    self.file.conceal(&format!("`{name}`")),
-                ));
-            }
+    /// A mount of the volume with this key under `volumes`. An external one begins empty as any other does.
+    fn named_volume(&self, key: &str) -> Result<Mount, ScenarioError> {
+        let volume = &self.file.top["volumes"][key];
+        let [kind, options, device] = ["type", "o", "device"]
+            .map(|name| text_of(&volume["driver_opts"][name]).unwrap_or_default());
+        if !device.is_empty() && (has_flag(&options, "bind") || has_flag(&options, "rbind")) {
+            return self.bind(&device);
         }
-        for (index, target, source, name) in &binds {
-            let (own, mut parts) = (&self.services[*index], SortedMap::new());
-            let others = binds
-                .iter()
-                .filter(|other| other.0 != *index || own.replicas > 1);
-            for (other, _, other_source, _) in others.filter(|_| !own.read_only.contains(target)) {
-                let whole = source.starts_with(other_source).then_some(Path::new(""));
-                if let Some(part) = whole.or(other_source.strip_prefix(source).ok()) {
-                    parts.entry(part).or_insert(*other);
-                }
-            }
-            let shared = Vec::from_iter(parts.into_iter().map(|(part, other)| Shared {
-                target: target.clone(),
-                part: part.to_owned(),
-                name: match other == *index {
-                    true => format!("{name}, which all replicas of `{}` have", own.name),
-                    false => format!("{name}, which `{}` has too", self.services[other].name),
-                },
-            }));
-            self.services[*index].shared.extend(shared);
-        }
+        let external = &volume["external"];
+        let is_external = external.is_mapping() || self.switch(volume, "external")? == Some(true);
+        let name = text_of(&volume["name"]).or(text_of(&external["name"]));
+        let is_in_memory = kind == "tmpfs";
+        Ok(Mount {
+            volume: Some(name.unwrap_or_else(|| match is_external {
+                true => key.to_owned(),
+                false => format!("{}_{key}", self.project),
+            })),
+            is_in_memory,
+            size_bytes: self.size_option(if is_in_memory { &options } else { "" })?,
+            ..Mount::default()
+        })
     }
 
-    pub(super) fn check_volumes(&self) -> Result<(), ScenarioError> {
-        let mut users = SortedMap::new();
-        for service in &self.services {
-            for volume in service
-                .mounts
-                .iter()
-                .filter_map(|mount| mount.volume.as_ref())
-            {
-                let other = users
-                    .insert(volume, &service.name)
-                    .filter(|other| **other != service.name);
-                if let Some(other) = other.or((service.replicas > 1).then_some(&service.name)) {
-                    let volume = self.file.conceal(&format!("`{volume}`"));
-                    let help = format!(
-                        "nodes share no disk, and `{other}` has the volume {volume} too: give each its own"
-                    );
-                    return Err(self
-                        .file
-                        .refuse(&["services", &service.name, "volumes"], help));
-                }
+    /// An item of `volumes`.
+    fn volume(&self, item: &Value) -> Result<Mount, ScenarioError> {
+        let Some(text) = item.as_str() else {
+            return self.long_volume(item);
+        };
+        let (mount, target, options) = match Vec::from_iter(text.splitn(3, ':'))[..] {
+            // An anonymous volume can have options too.
+            [target, options @ ("ro" | "rw")] => (Mount::default(), target, options),
+            [source, target, ref options @ ..] => {
+                let mount = match source.starts_with(['.', '/', '~']) {
+                    true => self.bind(source)?,
+                    false => self.named_volume(source)?,
+                };
+                (mount, target, options.first().copied().unwrap_or_default())
+            }
+            _ => (Mount::default(), text, ""),
+        };
+        Ok(Mount {
+            target: target.into(),
+            is_read_only: has_flag(options, "ro"),
+            begins_empty: has_flag(options, "nocopy"),
+            ..mount
+        })
+    }
+
+    fn long_volume(&self, item: &Value) -> Result<Mount, ScenarioError> {
+        let help = "write SOURCE:TARGET, or a mapping with `type` and `target`";
+        let keys: BTreeMap<String, Value> = self.typed(item, help)?;
+        let is_known = |key: &&String| VOLUME_KEYS.contains(&key.as_str()) || key.starts_with("x-");
+        let kind: String = self.typed(&item["type"], help)?;
+        let source: Option<String> = self.typed(&item["source"], help)?;
+        let mut mount = match (&*kind, source.filter(|source| !source.is_empty())) {
+            ("bind", Some(source)) => self.bind(&source)?,
+            ("bind", None) => return Err(self.invalid("give the bind mount a `source`")),
+            ("volume", Some(source)) => self.named_volume(&source)?,
+            ("volume", None) => Mount::default(),
+            ("tmpfs", _) => Mount {
+                is_in_memory: true,
+                size_bytes: self.size(&item["tmpfs"]["size"])?,
+                ..Mount::default()
+            },
+            _ => {
+                let help = "write bind, volume or tmpfs as the `type`";
+                return Err(self.file.refuse(&self.path, help));
+            }
+        };
+        if let Some(key) = keys.keys().find(|key| !is_known(key)) {
+            let known = VOLUME_KEYS.join(", ");
+            return Err(self.invalid(format!("remove `{key}`: a volume has the keys {known}")));
+        }
+        let subpath = PathBuf::from(text_of(&item["volume"]["subpath"]).unwrap_or_default());
+        if subpath
+            .components()
+            .any(|part| !matches!(part, Component::Normal(_) | Component::CurDir))
+        {
+            return Err(self.invalid("write a `subpath` within the volume, without `..`"));
+        }
+        mount.subpath = subpath.iter().filter(|name| *name != ".").collect();
+        if let Some(source) = &mut mount.source {
+            source.extend(&std::mem::take(&mut mount.subpath));
+            if self.switch(&item["bind"], "create_host_path")? == Some(false) && !source.exists() {
+                let source = self.file.conceal(&format!("`{}`", source.display()));
+                return Err(self.invalid(format!("create {source}, or allow `create_host_path`")));
             }
         }
+        Ok(Mount {
+            target: self.typed(&item["target"], help)?,
+            is_read_only: self.switch(item, "read_only")? == Some(true),
+            begins_empty: self.switch(&item["volume"], "nocopy")? == Some(true),
+            ..mount
+        })
+    }
+
+    /// The permissions of a secret or a config. A string has octal digits.
+    fn mode(&self, value: &Value) -> Result<u32, ScenarioError> {
+        let mode = match value {
+            Value::Null => Some(0o444),
+            Value::String(text) => u32::from_str_radix(text.trim_start_matches("0o"), 8).ok(),
+            number => number.as_u64().and_then(|mode| u32::try_from(mode).ok()),
+        };
+        let mode = mode.filter(|mode| *mode <= 0o7777);
+        mode.ok_or_else(|| self.invalid("write a `mode` such as 0440"))
+    }
+
+    /// Adds an item of `secrets` or `configs`. As under Compose, a file is mounted, and a text is written into the container.
+    fn add_secret(&self, item: &Value, service: &mut Service) -> Result<(), ScenarioError> {
+        let (kind, key) = (self.path[2], self.text(item.get("source").unwrap_or(item))?);
+        let folder = Path::new(if kind == "secrets" {
+            "/run/secrets"
+        } else {
+            "/"
+        });
+        let target = folder.join(item["target"].as_str().unwrap_or(&key));
+        let (declared, name) = (
+            &self.file.top[kind][&key],
+            self.file.conceal(&format!("`{key}`")),
+        );
+        let sources = "a `file`, an `environment` or a `content`";
+        let text = match ["file", "environment", "content"].map(|key| text_of(&declared[key])) {
+            [Some(file), ..] => {
+                let mount = Mount {
+                    target,
+                    is_read_only: true,
+                    ..self.bind(&file)?
+                };
+                return self.add_mount(mount, service);
+            }
+            [_, Some(variable), _] => self.file.variable(&variable).ok_or_else(|| {
+                let variable = self.file.conceal(&format!("`{variable}`"));
+                self.invalid(format!("set the variable {variable}, which {name} is made of, in your shell or in `.env`"))
+            })?,
+            [.., Some(content)] => content,
+            _ if declared.get("external").is_some() => {
+                let help = format!("{name} is external, so only a swarm has its value: give it {sources} under `{kind}`");
+                return Err(self.file.refuse(&self.path, help));
+            }
+            _ => return Err(self.invalid(format!("give {name} {sources} under `{kind}`"))),
+        };
+        if kind == "secrets" {
+            self.file
+                .used
+                .values
+                .add(&format!("secrets.{key}"), text.trim());
+        }
+        self.file.spend(text.len())?;
+        service.unmount(&target);
+        let mode = self.mode(&item["mode"])?;
+        service.text_files.push(TextFile { target, text, mode });
         Ok(())
     }
 }

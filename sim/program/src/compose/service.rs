@@ -18,7 +18,7 @@ use crate::container::service::{Condition, Restart, Service, signal_number};
 const PASSED_OVER: &str = "annotations attach blkio_config cap_add cap_drop cgroup cgroup_parent cpu_count cpu_percent cpu_period \
     cpu_quota cpu_rt_period cpu_rt_runtime cpu_shares cpus cpuset develop dns dns_opt dns_search domainname expose group_add init isolation \
     label_file labels logging mac_address mem_reservation mem_swappiness memswap_limit oom_kill_disable oom_score_adj pids_limit \
-    platform ports privileged pull_policy read_only runtime security_opt shm_size stdin_open stop_grace_period storage_opt sysctls \
+    platform ports privileged pull_policy read_only runtime security_opt stdin_open stop_grace_period sysctls \
     tty ulimits userns_mode";
 
 const MOST_REPLICAS: u32 = 250;
@@ -128,11 +128,8 @@ impl Reader<'_> {
             "container_name" => service.names.push(self.text(value)?),
             "networks" => self.read_networks(service)?,
             "extra_hosts" => self.read_extra_hosts(service),
-            "volumes" | "tmpfs" | "secrets" | "configs" => {
-                for item in listed(value) {
-                    self.add_mount(item, service)?;
-                }
-            }
+            "volumes" | "volumes_from" | "tmpfs" | "secrets" | "configs" | "shm_size"
+            | "storage_opt" => self.read_storage(service)?,
             "depends_on" => service.depends_on.extend(self.dependencies()?),
             "links" => {
                 let linked = listed(value)

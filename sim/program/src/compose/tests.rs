@@ -48,8 +48,8 @@ fn what_cannot_be_simulated_is_refused_by_its_key_and_line() {
             "`services.b.network_mode` cannot be simulated",
         ),
         (
-            "volumes: ['data:/data']",
-            "`services.b.volumes` cannot be simulated",
+            "volumes_from: [b]",
+            "invalid value of `services.b.volumes_from`",
         ),
         (
             "volumes: ['/run/docker.sock:/s']",
@@ -166,32 +166,6 @@ fn inputs_name_what_has_changed_and_nothing_else() {
     }
 }
 
-#[test]
-fn mounts_in_memory_and_those_of_two_nodes_are_known() {
-    let text = "volumes: {fast: {driver_opts: {type: tmpfs}}}\nservices:\n  \
-        a: {image: x, tmpfs: ['/run:size=1m'], volumes: [{type: tmpfs, target: /t, tmpfs: {size: 1m}}, 'fast:/f', /v, './s:/s', './own:/own']}\n  \
-        b: {image: x, volumes: ['./s/part:/p', './r:/r:ro']}\n  c: {image: x, scale: 2, volumes: ['./r:/r']}";
-    let project = read(text).unwrap();
-    assert_eq!(
-        project.services[0].tmpfs,
-        ["/run", "/t", "/f"].map(Path::new)
-    );
-    let shared = project.services.iter().flat_map(|service| &service.shared);
-    assert_eq!(
-        Vec::from_iter(shared.map(|it| format!(
-            "{} {}: {}",
-            it.target.display(),
-            it.part.display(),
-            it.name
-        ))),
-        [
-            "/s part: `./s`, which `b` has too",
-            "/p : `./s/part`, which `a` has too",
-            "/r : `./r`, which `b` has too"
-        ]
-    );
-}
-
 /// The whole text of the error for a compose file and its `.env`.
 fn refusal(compose: &str, variables: &str) -> String {
     let folder = tempfile::tempdir().unwrap();
@@ -222,7 +196,7 @@ fn error_shows_no_value_of_a_variable() {
         ("depends_on: [$A]", "A=hunter2", "no service `${A}`"),
         ("extends: $A", "A=hunter2", "`services.${A}`"),
         ("secrets: [$A]", "A=hunter2", "give `${A}` a `file`"),
-        ("scale: 2\n    volumes: ['$A:/a']", "A=hunter2", "${A}` too"),
+        ("volumes_from: [$A]", "A=hunter2", "`${A}` is no service"),
         ("user: a", "IMAGE=./.env", "the image `${IMAGE}`"),
     ] {
         let compose = format!("services:\n  a:\n    image: ${{IMAGE:-x}}\n    {key}\n");

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use netsplit_format::words::SIGNALS;
 
@@ -27,11 +27,13 @@ pub(crate) struct Service {
     /// Further names with their addresses.
     pub(crate) extra_hosts: Vec<(String, Ipv4Addr)>,
     pub(crate) mounts: Vec<Mount>,
-    /// The targets of those that are a `tmpfs`, and of those that it may only read.
-    pub(crate) tmpfs: Vec<PathBuf>,
-    pub(crate) read_only: Vec<PathBuf>,
-    /// The parts of its other bind mounts that another node has too.
-    pub(crate) shared: Vec<Shared>,
+    /// Its secrets and configs that are no files of the machine.
+    pub(crate) text_files: Vec<TextFile>,
+    /// The services whose mounts it has too, each with whether it only reads them.
+    pub(crate) volumes_from: Vec<(String, bool)>,
+    /// The sizes of its root file system and of its `/dev/shm`.
+    pub(crate) root_bytes: Option<u64>,
+    pub(crate) shm_bytes: Option<u64>,
     /// The services for which its first start waits.
     pub(crate) depends_on: Vec<(String, Condition)>,
     /// As an image has it: `CMD`, `CMD-SHELL` or `NONE`, and then the words.
@@ -46,23 +48,49 @@ pub(crate) struct Service {
     pub(crate) memory_limit: Option<u64>,
 }
 
-#[derive(Clone, Debug)]
+impl Service {
+    /// Takes away what is mounted or written at a target.
+    pub(crate) fn unmount(&mut self, target: &Path) {
+        self.mounts.retain(|mount| mount.target != target);
+        self.text_files.retain(|file| file.target != target);
+    }
+}
+
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Mount {
     pub(crate) target: PathBuf,
     /// A file or folder of the machine; none for a volume.
     pub(crate) source: Option<PathBuf>,
     /// The name of a volume, if it has one.
     pub(crate) volume: Option<String>,
+    /// The folder within the volume that is mounted.
+    pub(crate) subpath: PathBuf,
+    /// Whether the volume gets none of the image's files.
+    pub(crate) begins_empty: bool,
+    pub(crate) is_in_memory: bool,
+    pub(crate) is_read_only: bool,
+    pub(crate) size_bytes: Option<u64>,
+    /// Where it lies, if another mount can show what is written to it, or the reverse.
+    pub(crate) shared: Option<SharedPart>,
 }
 
-/// A part of a bind mount that two nodes have. Under Docker each would see what the other writes there.
+/// A place in a volume, or in a folder of the machine, that several mounts lead to.
 #[derive(Clone, Debug)]
-pub(crate) struct Shared {
+pub(crate) struct SharedPart {
+    /// What tells that volume or folder from the others of the project.
+    pub(crate) number: usize,
+    /// The real path of the folder, which may be a single file. None for a volume.
+    pub(crate) source: Option<PathBuf>,
+    /// The path within it, which is empty for the whole.
+    pub(crate) below: PathBuf,
+}
+
+/// A file that a container is given.
+#[derive(Clone, Debug, Hash)]
+pub(crate) struct TextFile {
     pub(crate) target: PathBuf,
-    /// The path below that, which is empty for the whole mount.
-    pub(crate) part: PathBuf,
-    /// Its source and the other service, for a message.
-    pub(crate) name: String,
+    pub(crate) text: String,
+    pub(crate) mode: u32,
 }
 
 /// What a service waits for.

@@ -14,7 +14,7 @@
 //! |---|---|
 //! | `programs` | from a command to a program |
 //! | `sockets`, `message`, `links` | guests with an address, and their connections on the world's streams |
-//! | `storage`, `disk_story` | their files on the world's disks, and what a trace says of them |
+//! | `storage`, `shared_disk`, `disk_story` | their files on the world's disks, and what a trace says of them |
 //! | `server` | a server with its role and its end |
 //! | `client` | a node that runs one of `clients/`, and the commands of the setup and of steps |
 
@@ -28,5 +28,6 @@ pub(crate) mod node;
 pub(crate) mod programs;
 pub(crate) mod recording;
 pub(crate) mod server;
+mod shared_disk;
 mod sockets;
 pub(crate) mod storage;

@@ -12,10 +12,16 @@ use netsplit_supervisor::{
 };
 
 use super::recording::{Real, Recorded, Recordings};
+use super::shared_disk::Plan;
 
 /// Clones are the same node.
 #[derive(Clone)]
-pub(crate) struct Node(Rc<RefCell<Recorded>>);
+pub(crate) struct Node {
+    /// Nodes that share a storage have the same.
+    recorded: Rc<RefCell<Recorded>>,
+    /// Its number among those.
+    number: usize,
+}
 
 /// One start of a program.
 #[derive(Hash)]
@@ -133,11 +139,37 @@ fn step(real: &mut Real, turn: &Turn) -> Option<Stepped> {
 impl Node {
     /// One with an empty directory, on a disk or not.
     pub(crate) fn new(recordings: Option<Rc<Recordings>>, has_disk: bool) -> Node {
-        let node = Node(Rc::new(RefCell::new(Recorded::new(recordings))));
+        let node = Node {
+            recorded: Rc::new(RefCell::new(Recorded::new(recordings))),
+            number: 0,
+        };
         if has_disk {
             node.call((), |real, ()| real.directory = Directory::with_disk());
         }
         node
+    }
+
+    /// The nodes of a shared storage, each with an empty directory on a disk.
+    pub(super) fn sharing(
+        recordings: Option<Rc<Recordings>>,
+        plan: Plan,
+    ) -> Result<Vec<Node>, String> {
+        let (first, numbers) = (Node::new(recordings, false), 0..plan.sharers.len());
+        first.call(plan, |real, plan| {
+            let storage = spoiling(real, plan.make())?;
+            for sharer in &plan.sharers {
+                real.select(sharer.number);
+                real.directory = Directory::with_disk();
+                real.directory.share(&storage, *sharer);
+            }
+            Ok::<(), String>(())
+        })?;
+        Ok(numbers
+            .map(|number| Node {
+                number,
+                ..first.clone()
+            })
+            .collect())
     }
 
     pub(super) fn call<A: Hash + 'static, R: Clone + PartialEq + 'static>(
@@ -145,7 +177,9 @@ impl Node {
         arguments: A,
         work: fn(&mut Real, &A) -> R,
     ) -> R {
-        self.0.borrow_mut().call(arguments, work)
+        self.recorded
+            .borrow_mut()
+            .call(self.number, arguments, work)
     }
 
     /// Does something to its files that this machine may refuse.
@@ -164,7 +198,7 @@ impl Node {
 
     /// Whether it has behaved otherwise than in an earlier run, in the same situation.
     pub(super) fn has_differed(&self) -> bool {
-        self.0.borrow().has_differed
+        self.recorded.borrow().has_differed
     }
 
     pub(super) fn start(&self, life: Life) -> Result<(), String> {
@@ -191,9 +225,11 @@ impl Node {
         });
     }
 
-    /// Keeps a copy of it as it is now, from which other runs can go on.
+    /// Keeps a copy of it as it is now, from which other runs can go on. The first node of a shared storage does that for all.
     pub(crate) fn keep(&self) {
-        self.0.borrow().keep();
+        if self.number == 0 {
+            self.recorded.borrow().keep();
+        }
     }
 
     /// Ends what many runs have in common, and goes on with a seed of its own.

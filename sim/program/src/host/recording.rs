@@ -3,6 +3,8 @@
 //! A node is a state machine: equal calls give equal results. So calls are recorded, and a run gets the recorded results for as long as
 //! it makes the same calls. Only at its first other call does it need a real node: the latest copy on its way, which then repeats the
 //! rest. The world around the node always runs from its start, and cannot tell. Neither can the digest.
+//!
+//! Nodes that share a storage are one such state machine, and each call names the one that it is for.
 
 use std::any::Any;
 use std::cell::{Cell, RefCell};
@@ -26,7 +28,7 @@ const STOPS_ON_THE_WAY: u64 = 3000;
 const STOPS_AT_A_TURN: u64 = 500;
 const BYTES_FOR_A_STOP: u64 = 8 << 10;
 
-/// A node that exists.
+/// A node that exists, with the others of its shared storage.
 #[derive(Default)]
 pub(super) struct Real {
     pub(super) directory: Directory,
@@ -35,6 +37,45 @@ pub(super) struct Real {
     pub(super) moved_bytes: u64,
     /// Whether a result has depended on this machine, and so must not be recorded.
     pub(super) is_spoilt: bool,
+    /// The number of the node whose directory and guest these are.
+    selected: usize,
+    /// Those of the others by their numbers, with nothing in its own place.
+    others: Vec<(Directory, Option<Guest>)>,
+}
+
+impl Real {
+    /// Makes `directory` and `guest` those of the node with this number.
+    pub(super) fn select(&mut self, number: usize) {
+        if number != self.selected {
+            let length = self.others.len().max(number.max(self.selected) + 1);
+            self.others.resize_with(length, Default::default);
+            for number in [std::mem::replace(&mut self.selected, number), number] {
+                let (directory, guest) = &mut self.others[number];
+                std::mem::swap(directory, &mut self.directory);
+                std::mem::swap(guest, &mut self.guest);
+            }
+        }
+    }
+
+    fn work<A, R>(&mut self, number: usize, work: fn(&mut Real, &A) -> R, arguments: &A) -> R {
+        self.select(number);
+        work(self, arguments)
+    }
+
+    /// All its nodes, in the order of their numbers.
+    fn nodes(&self) -> impl Iterator<Item = (&Directory, Option<&Guest>)> {
+        (0..self.others.len().max(1)).map(|number| match number == self.selected {
+            true => (&self.directory, self.guest.as_ref()),
+            false => (&self.others[number].0, self.others[number].1.as_ref()),
+        })
+    }
+
+    fn stops(&self) -> u64 {
+        self.nodes()
+            .filter_map(|(_, guest)| guest)
+            .map(Guest::stops)
+            .sum()
+    }
 }
 
 /// The digest of all calls of a node so far.
@@ -57,13 +98,13 @@ trait Call {
     fn repeat(&self, real: &mut Real) -> bool;
 }
 
-impl<A, R: PartialEq + 'static> Call for (fn(&mut Real, &A) -> R, A, R) {
+impl<A, R: PartialEq + 'static> Call for (fn(&mut Real, &A) -> R, A, R, usize) {
     fn result(&self) -> &dyn Any {
         &self.2
     }
 
     fn repeat(&self, real: &mut Real) -> bool {
-        (self.0)(real, &self.1) == self.2
+        real.work(self.3, self.0, &self.1) == self.2
     }
 }
 
@@ -117,7 +158,7 @@ impl Recordings {
             let stale = (last_use + STALE_AFTER < now).then_some(*oldest)?;
             copies.remove(&stale);
         }
-        let copy = Snapshot::take(&real.directory, real.guest.as_ref())?;
+        let copy = Snapshot::take_all(&Vec::from_iter(real.nodes()))?;
         let bytes = copy.bytes();
         copies.insert(history, (copy, now));
         Some(bytes)
@@ -127,11 +168,13 @@ impl Recordings {
     fn resume(&self, history: History) -> Option<(Real, u64)> {
         let copies = &mut *self.copies.borrow_mut();
         let (copy, _) = copies.remove(&history)?;
-        let ((directory, guest), bytes) = (copy.resume()?, copy.bytes());
+        let (mut others, bytes) = (copy.resume_all()?, copy.bytes());
+        let (directory, guest) = std::mem::take(others.first_mut()?);
         copies.insert(history, (copy, self.nodes.get()));
         let real = Real {
             directory,
             guest,
+            others,
             ..Real::default()
         };
         Some((real, bytes))
@@ -161,16 +204,20 @@ impl Recorded {
         node
     }
 
-    /// The result of `work`, which can depend on nothing but the node and the arguments.
+    /// The result of `work` on the node with this number, which can depend on nothing but the nodes and the arguments.
     pub(super) fn call<A: Hash + 'static, R: Clone + PartialEq + 'static>(
         &mut self,
+        number: usize,
         arguments: A,
         work: fn(&mut Real, &A) -> R,
     ) -> R {
         let Some(recordings) = self.recordings.clone() else {
-            return work(self.real.get_or_insert_default(), &arguments);
+            return self
+                .real
+                .get_or_insert_default()
+                .work(number, work, &arguments);
         };
-        let history = digest((self.history, work as usize, &arguments));
+        let history = digest((self.history, number, work as usize, &arguments));
         if self.real.is_none() {
             if let Some(result) = self.follow(&recordings, history) {
                 return result;
@@ -188,12 +235,13 @@ impl Recorded {
             self.place = Some((track, 0));
         }
         let real = self.real.get_or_insert_default();
-        let result = work(real, &arguments);
+        let result = real.work(number, work, &arguments);
         let bytes = CALL_BYTES + std::mem::take(&mut real.moved_bytes);
         let is_sound = !real.is_spoilt && !self.has_differed;
+        let most_bytes = MOST_RECORDED_BYTES / 4 * real.others.len().clamp(1, 3) as u64;
         match &self.place {
-            Some((track, _)) if is_sound && track.bytes.get() < MOST_RECORDED_BYTES / 4 => {
-                let call = Rc::new((work, arguments, result.clone()));
+            Some((track, _)) if is_sound && track.bytes.get() < most_bytes => {
+                let call = Rc::new((work, arguments, result.clone(), number));
                 track.calls.borrow_mut().push((history, call));
                 track.bytes.update(|it| it + bytes);
                 self.history = history;
@@ -250,11 +298,10 @@ impl Recorded {
             }
         }
         let ((mut real, mut bytes), mut spared) = (resumed.unwrap_or_default(), 0);
-        let stops = |real: &Real| real.guest.as_ref().map_or(0, Guest::stops);
         while let Some((history, call)) = rest.pop() {
-            let before = stops(&real);
+            let before = real.stops();
             self.has_differed |= !call.repeat(&mut real);
-            spared += stops(&real).saturating_sub(before);
+            spared += real.stops().saturating_sub(before);
             let least = if rest.is_empty() {
                 STOPS_AT_A_TURN
             } else {
@@ -297,7 +344,11 @@ mod tests {
 
     /// Appends to a file, and returns all of that.
     fn append(node: &mut Recorded, text: &'static str) -> String {
-        node.call(text, |real, text| {
+        append_at(node, 0, text)
+    }
+
+    fn append_at(node: &mut Recorded, number: usize, text: &'static str) -> String {
+        node.call(number, text, |real, text| {
             WORK.set(WORK.get() + 1);
             let path = real.directory.path().expect("a directory").join("log");
             let all = std::fs::read_to_string(&path).unwrap_or_default() + text;
@@ -345,12 +396,25 @@ mod tests {
     }
 
     #[test]
+    fn nodes_of_one_recording_keep_their_own_directories_in_a_copy() {
+        let recordings = Rc::new(Recordings::default());
+        let run = |last: usize| {
+            let mut nodes = Recorded::new(Some(recordings.clone()));
+            append_at(&mut nodes, 0, "a");
+            append_at(&mut nodes, 2, "b");
+            nodes.keep();
+            append_at(&mut nodes, last, "x")
+        };
+        assert_eq!([0, 1, 2].map(run), ["ax", "x", "bx"]);
+    }
+
+    #[test]
     fn result_that_does_not_repeat_is_noticed_and_forgotten() {
         let recordings = Rc::new(Recordings::default());
         let run = |last: u8| {
             let mut node = Recorded::new(Some(recordings.clone()));
-            node.call((), |_, ()| WORK.replace(WORK.get() + 1));
-            node.call(last, |_, _| ());
+            node.call(0, (), |_, ()| WORK.replace(WORK.get() + 1));
+            node.call(0, last, |_, _| ());
             node.has_differed
         };
         assert_eq!([1, 2, 3].map(run), [false, true, false]);

@@ -5,6 +5,7 @@ mod crashes;
 mod exit;
 mod harness;
 mod operations;
+mod sharing;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -75,6 +76,8 @@ pub(crate) struct Server {
     has_listened: bool,
     /// Whether its disk has refused a write or a sync in this life.
     has_disk_error: bool,
+    /// Whether a step is planned for what another node has done on its shared disk.
+    is_woken: bool,
     symptoms: Symptoms,
     draws: Stream,
 }
@@ -100,10 +103,7 @@ impl Server {
 
     /// Brings the files up to date, and returns the index of the first command to run.
     fn prepare_disk(&mut self, run: &mut Run, out: &mut Outbox<System>) -> Result<usize, String> {
-        let mut storage = run
-            .storages
-            .remove(&self.me)
-            .unwrap_or_else(|| Storage::new(run.guests.recordings.clone()));
+        let mut storage = Storage::take(run, self.me)?;
         storage.catch_up(*out.host(), &mut self.draws)?;
         if self.system.options.file_system == FileSystem::Ext4 {
             storage
@@ -167,6 +167,7 @@ impl Server {
         match input {
             Input::Fired(Timer::Poll) => return self.poll(run, out),
             Input::Fired(Timer::Health) => return self.check_health(run, out),
+            Input::Fired(Timer::SharedDisk) => self.is_woken = false,
             Input::Fired(_) => {
                 if let Phase::Waiting(first) = self.phase {
                     match run.is_waiting(self.me) {
@@ -234,6 +235,7 @@ impl Server {
             .and_then(|it| it.report(accesses, out));
         self.links.depart(run, Owner::Main, output.departures, out);
         self.has_disk_error |= refused.is_some();
+        self.tell_sharers(run);
         for (stream, bytes) in [output.stdout, output.stderr].into_iter().enumerate() {
             self.read_log(run, stream, bytes, output.ending.is_some(), out);
         }
@@ -359,6 +361,7 @@ impl Process for Server {
             role: None,
             is_asked_to_stop: false,
             has_disk_error: false,
+            is_woken: false,
             symptoms: Symptoms::default(),
             draws,
         };
@@ -392,6 +395,7 @@ impl Process for Server {
             &mut *shared.borrow_mut(),
             self.system.options.date.shift(now),
         );
+        self.follow_shared_disk(run, out);
         if self.take(run, now, input, out) {
             self.run_guest(run, now, out);
         }
@@ -403,6 +407,10 @@ impl Process for Server {
             &mut *shared.borrow_mut(),
             self.system.options.date.shift(now),
         );
+        if event == MachineEvent::SharedDisk {
+            return self.on_shared_disk(out);
+        }
+        self.follow_shared_disk(run, out);
         self.operate(run, event, out);
         self.run_guest(run, now, out);
     }
@@ -411,7 +419,8 @@ impl Process for Server {
 impl Drop for Server {
     fn drop(&mut self) {
         // A panic may have interrupted a step.
-        let Ok(mut run) = self.shared.try_borrow_mut() else {
+        let shared = self.shared.clone();
+        let Ok(mut run) = shared.try_borrow_mut() else {
             return;
         };
         // A container may exit until those that it needs have started.
@@ -430,6 +439,7 @@ impl Drop for Server {
                 self.is_starting().then(|| hosted.node.listening_ports()),
             );
             let log = hosted.retire(&mut run.guests);
+            self.tell_sharers(&mut run);
             if let Some(ports) = ports {
                 let why = self
                     .symptoms

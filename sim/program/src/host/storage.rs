@@ -3,11 +3,12 @@
 //! The supervisor keeps the bytes. The world gets a record for each write and a flush for each sync, and so decides how long a sync
 //! takes, and whether it fails or lies. What it does to a disk while the server is down is caught up with at the next start.
 
+mod sharing;
+
 use std::collections::VecDeque;
 use std::fmt;
 use std::hash::BuildHasher;
 use std::path::{Path, PathBuf};
-use std::rc::Rc;
 use std::sync::Arc;
 
 use netsplit::{DiskError, FileEvent, FlushId, Host, NodeId, Outbox, Size};
@@ -17,10 +18,10 @@ use netsplit_testbed::random::Stream;
 use rustc_hash::FxBuildHasher;
 use wildmatch::WildMatch;
 
+use self::sharing::Share;
 use super::disk_story::{self, shown};
 use super::node::Node;
 use super::programs::DIRECTORY;
-use super::recording::Recordings;
 use crate::output::trace_disk;
 use crate::system::installation::Installation;
 use crate::system::mode::System;
@@ -78,6 +79,8 @@ impl fmt::Display for Written {
 
 pub(crate) struct Storage {
     pub(crate) node: Node,
+    /// Its part in a disk that other servers have too.
+    share: Option<Share>,
     fault: Option<DiskFault>,
     /// The machine as it was at the last start.
     seen: Host,
@@ -98,14 +101,15 @@ pub(crate) struct Storage {
 }
 
 impl Storage {
-    pub(super) fn new(recordings: Option<Rc<Recordings>>) -> Storage {
-        let node = Node::new(recordings, true);
+    fn new(node: Node, limit_bytes: u64) -> Storage {
+        node.call(limit_bytes, |real, bytes| real.directory.set_limit(*bytes));
         let syncing = journal::wants(Detail::Programs).then(|| {
             node.call((), |real, ()| real.directory.keep_story());
             VecDeque::new()
         });
         Storage {
             node,
+            share: None,
             syncing,
             fault: None,
             seen: Host::default(),
@@ -141,6 +145,8 @@ impl Storage {
                 .change_files((), |directory, ()| directory.empty_memory())?;
         }
         self.tell();
+        self.follow_shared_power(host, draws)?;
+        self.learn_of_shared_faults();
         Ok(())
     }
 
@@ -241,13 +247,15 @@ impl Storage {
                 trace_disk(format_args!("{} is cut to {offset} bytes", shown(&path)))
             }
         }
-        (self.is_damaged, self.damaged_exits) = (true, 0);
+        self.on_damage(&path);
         Ok(true)
     }
 
     /// The last sync that the flushes up to this one cover.
     fn covered(&self, flush: FlushId) -> Option<SyncId> {
-        Some(self.flushes.iter().rfind(|it| it.0 <= flush)?.1)
+        // Within a step, the syncs of its own disk and those of a shared one are in no order.
+        let covered = self.flushes.iter().filter(|(id, _)| *id <= flush);
+        covered.map(|(_, sync)| *sync).max()
     }
 
     fn persist(&mut self, host: Host) {
@@ -262,7 +270,9 @@ impl Storage {
     pub(super) fn on_flushed(&mut self, flush: FlushId, host: Host) -> Option<SyncId> {
         let sync = self.covered(flush)?;
         let is_lie = host.durable < flush;
-        self.is_damaged |= is_lie;
+        if is_lie {
+            self.on_bad_sync(false);
+        }
         self.tell_end(
             flush,
             if is_lie {
@@ -284,7 +294,7 @@ impl Storage {
             });
         self.flushes.retain(|it| it.0 > flush);
         self.tell_end(flush, "fails");
-        self.is_damaged = true;
+        self.on_bad_sync(true);
         Some(sync)
     }
 
@@ -297,7 +307,8 @@ impl Storage {
     }
 
     fn set_fault(&mut self, fault: Option<DiskFault>) {
-        if std::mem::replace(&mut self.fault, fault) != fault {
+        // Another node may have changed that of a shared disk.
+        if std::mem::replace(&mut self.fault, fault) != fault || self.share.is_some() {
             self.node
                 .call(fault, |real, fault| real.directory.set_fault(*fault));
         }

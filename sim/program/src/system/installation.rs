@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use netsplit::NodeId;
 use netsplit_checkers::statements::Rule;
-use netsplit_supervisor::SDK_FILE;
+use netsplit_supervisor::{DISK_BYTES, SDK_FILE};
 use netsplit_testbed::Source;
 use netsplit_testbed::scenario::{ScenarioError, Vocabulary};
 use regex_lite::Regex;
@@ -154,6 +154,17 @@ impl Description {
         Ok(installation)
     }
 
+    /// What the files of a server may take before the supervisor gives up. The sizes of a container's file systems come on top.
+    pub(crate) fn disk_bytes(&self, id: NodeId) -> u64 {
+        let containers = self.servers[&id]
+            .iter()
+            .flat_map(|version| &version.container);
+        let declared = containers
+            .map(|container| container.files.declared_bytes())
+            .max();
+        DISK_BYTES.saturating_add(declared.unwrap_or(0))
+    }
+
     /// The container of a server; none if its image is missing, and the scenario is to be skipped as `skip` says.
     fn container(
         &self,
@@ -178,7 +189,7 @@ impl Description {
             service.mounts.push(Mount {
                 target,
                 source,
-                volume: None,
+                ..Mount::default()
             });
         }
         let composed = self.composed.as_ref().filter(|_| class.image.is_empty());

@@ -32,6 +32,8 @@ pub(crate) enum Timer {
     Setup,
     /// A server finds out whether it is ready.
     Health,
+    /// A guest learns what another has done on their shared disk.
+    SharedDisk,
     /// A client gives up its operation.
     Timeout,
     /// The same before the response is due, since a fault wants that.

@@ -14,25 +14,36 @@ use super::Machine;
 use super::affinity::Pin;
 use super::disk::Contents;
 use super::failure::{Result, fail};
-use super::image::{Image, no_file};
+use super::image::{Image, Renewed, no_file};
 use super::mappings::{Backing, Mapping, new_memory};
 use super::overlay::Overlay;
 use super::process::{Process, Reason};
 use super::stdio::Output;
 use super::tracee::Tracee;
+use super::view::View;
 use super::x86_64::PAGE_SIZE;
-use crate::Directory;
+use crate::{Directory, Sharer};
 
 /// The bits in the last byte of an entry of `pagemap`: in memory, swapped out, and a page of a file.
 const IS_IN_USE: u8 = 0b1100_0000;
 const IS_OF_FILE: u8 = 0b0010_0000;
 
 pub(crate) struct Frozen {
-    files: Image,
-    guest: Option<Guest>,
+    nodes: Vec<Node>,
+    /// The storage that they share.
+    storage: Option<Image>,
     /// About how much memory it takes.
     pub(crate) bytes: u64,
 }
+
+struct Node {
+    files: Image,
+    sharer: Option<Sharer>,
+    guest: Option<Guest>,
+}
+
+/// The files that a guest uses, by real inode number: those of its own directory, and those of the shared storage.
+type InUse = [BTreeMap<u64, Arc<File>>; 2];
 
 struct Guest {
     /// Its processes never run. It has no directory, no open file and no pin.
@@ -104,8 +115,7 @@ impl Machine {
 }
 
 impl Guest {
-    /// Also returns the files of its directory that it uses.
-    fn of(original: &Machine) -> Result<(Self, BTreeMap<u64, Arc<File>>)> {
+    fn of(original: &Machine, in_use: &mut InUse) -> Result<Self> {
         let mut threads = original.processes.iter().flat_map(|it| &it.threads);
         // The child of a `vfork` has the memory of its parent.
         if threads.any(|it| matches!(it.reason(), Some(Reason::Vfork(_))))
@@ -116,12 +126,19 @@ impl Guest {
         let ties = original.processes.iter().map(|it| original.ties_of(it));
         let ties = ties.collect::<Result<Vec<_>>>()?;
         let (mut machine, nothing) = (original.forked(None)?, no_file()?);
-        let (mut in_use, mut memories) = (BTreeMap::new(), BTreeMap::new());
+        let (folders, mut memories) = (original.overlay.real_folders()?, BTreeMap::new());
+        let is_shared = |mapping: &Mapping| {
+            let mut shared = folders.iter().filter(|(_, is_shared)| *is_shared);
+            shared.any(|(folder, _)| mapping.path.starts_with(folder))
+        };
         let backed = std::mem::take(&mut machine.backings.files);
-        for backing in ties.iter().flat_map(|it| it.mappings.keys()) {
+        for (backing, mappings) in ties.iter().flat_map(|it| &it.mappings) {
             let file = backed.get(backing).ok_or(Errno::ENOENT)?;
             match *backing {
-                Backing::File(real_inode) => drop(in_use.insert(real_inode, file.clone())),
+                Backing::File(real_inode) => {
+                    in_use[usize::from(mappings.iter().any(is_shared))]
+                        .insert(real_inode, file.clone());
+                }
                 Backing::Memory(real_inode) if memories.contains_key(&real_inode) => {}
                 Backing::Memory(real_inode) => {
                     drop(memories.insert(real_inode, Contents::of(file)?))
@@ -134,11 +151,11 @@ impl Guest {
         }
         for open in machine.objects.open_files() {
             let file = |own| (own, std::mem::replace(&mut open.file, nothing.clone()));
-            in_use.extend(open.own.map(file));
+            in_use[usize::from(open.shared_inode.is_some())].extend(open.own.map(file));
         }
         machine.outputs.iter_mut().for_each(Output::close);
-        (machine.overlay, machine.pin) = (Overlay(Directory::new()), None);
-        let guest = Self {
+        (machine.overlay, machine.pin) = (View(Directory::new()), None);
+        Ok(Self {
             unread: machine
                 .direct_stdin
                 .take()
@@ -147,8 +164,7 @@ impl Guest {
             machine,
             memories,
             ties,
-        };
-        Ok((guest, in_use))
+        })
     }
 
     fn bytes(&self) -> u64 {
@@ -163,24 +179,66 @@ impl Guest {
 impl Frozen {
     /// None if the guest cannot be copied at this moment.
     pub(crate) fn of(directory: &Directory, machine: Option<&Machine>) -> Option<Self> {
-        let (guest, in_use) = machine.map(Guest::of).transpose().ok()?.unzip();
-        let files = Overlay(directory.clone())
-            .image(&in_use.unwrap_or_default())
-            .ok()?;
+        Self::of_all(&[(directory, machine)])
+    }
+
+    /// The same for the nodes of one shared storage.
+    pub(crate) fn of_all(originals: &[(&Directory, Option<&Machine>)]) -> Option<Self> {
+        let (mut nodes, mut in_use, mut bytes) = (Vec::new(), InUse::default(), 0);
+        for (directory, machine) in originals {
+            let guest = machine.map(|machine| Guest::of(machine, &mut in_use));
+            let guest = guest.transpose().ok()?;
+            let own = std::mem::take(&mut in_use[0]);
+            let files = Overlay((*directory).clone()).image(&own).ok()?;
+            bytes += files.bytes() + guest.as_ref().map_or(0, Guest::bytes);
+            let sharer = directory.sharing().map(|(_, sharer)| *sharer);
+            nodes.push(Node {
+                files,
+                sharer,
+                guest,
+            });
+        }
+        let storage = originals
+            .iter()
+            .find_map(|(directory, _)| directory.shared_storage());
+        let storage = storage.map(|storage| Overlay(storage.clone()).image(&in_use[1]));
+        let storage = storage.transpose().ok()?;
+        bytes += storage.as_ref().map_or(0, Image::bytes);
         Some(Self {
-            bytes: files.bytes() + guest.as_ref().map_or(0, Guest::bytes),
-            files,
-            guest,
+            nodes,
+            storage,
+            bytes,
         })
     }
 
     /// Fills a directory, and returns a copy of the guest in it. None if the machine fails, as when a process was killed from outside.
     pub(crate) fn thaw(&self, directory: &Directory) -> Option<Option<Machine>> {
-        self.copy_into(Overlay(directory.clone())).ok()
+        self.nodes
+            .first()?
+            .copy_into(directory, Renewed::new())
+            .ok()
     }
 
-    fn copy_into(&self, overlay: Overlay) -> Result<Option<Machine>> {
-        let files = overlay.restore(&self.files)?;
+    /// The same for all its nodes, in new directories.
+    pub(crate) fn thaw_all(&self) -> Option<Vec<(Directory, Option<Machine>)>> {
+        let storage = Overlay(Directory::new());
+        let shared = self.storage.as_ref().map(|image| storage.restore(image));
+        let shared = shared.transpose().ok()?.unwrap_or_default();
+        let copy = |node: &Node| {
+            let directory = Directory::new();
+            node.sharer
+                .inspect(|sharer| directory.share(&storage.0, *sharer));
+            let machine = node.copy_into(&directory, shared.clone()).ok()?;
+            Some((directory, machine))
+        };
+        self.nodes.iter().map(copy).collect()
+    }
+}
+
+impl Node {
+    /// `files` are those of the shared storage.
+    fn copy_into(&self, directory: &Directory, mut files: Renewed) -> Result<Option<Machine>> {
+        files.append(&mut Overlay(directory.clone()).restore(&self.files)?);
         let Some(guest) = &self.guest else {
             return Ok(None);
         };
@@ -192,7 +250,7 @@ impl Frozen {
         }
         let pin = Pin::acquire();
         let mut copy = guest.machine.forked(pin.as_deref())?;
-        (copy.overlay, copy.pin) = (overlay, pin);
+        (copy.overlay, copy.pin) = (View(directory.clone()), pin);
         for (process, ties) in copy.processes.iter().zip(&guest.ties) {
             for (backing, mappings) in &ties.mappings {
                 let (backing, file) = match backing {

@@ -18,7 +18,6 @@ const RESIDENT_BYTES: u64 = 32 << 20;
 /// The unit of times in `/proc`.
 const TICK: u64 = 10 * MILLISECOND;
 
-const MOUNTS: &str = "/dev/sda / ext4 rw 0 0\nproc /proc proc rw 0 0\n";
 const PROCESSOR: &str = "processor\t: 0\nvendor_id\t: netsplit\nmodel name\t: Simulated processor\ncpu MHz\t\t: 2000.000\n\
     physical id\t: 0\nsiblings\t: 1\ncore id\t\t: 0\ncpu cores\t: 1\nflags\t\t: fpu tsc cx8 cmov mmx fxsr sse sse2 lm\n\n";
 
@@ -29,7 +28,7 @@ const OF_MACHINE: &[(&str, Text)] = &[
     ("proc/cpuinfo", |_| PROCESSOR.into()),
     ("proc/loadavg", |it| format!("0.00 0.00 0.00 1/1 {}\n", it.next_id - 1)),
     ("proc/meminfo", |_| memory()),
-    ("proc/mounts", |_| MOUNTS.into()),
+    ("proc/mounts", |it| it.overlay.mounts_text()),
     ("proc/net/dev", |_| tables::DEVICES.into()),
     ("proc/net/route", |it| it.objects.sockets.route_table()),
     ("proc/net/tcp", |it| it.objects.sockets.ip_table(libc::AF_INET, libc::SOCK_STREAM)),
@@ -121,8 +120,8 @@ impl Machine {
         let (pages, kilobytes) = (RESIDENT_BYTES / PAGE_SIZE, RESIDENT_BYTES >> 10);
         Some(match file {
             "comm" => format!("{name}\n"),
-            "mounts" => MOUNTS.into(),
-            "mountinfo" => "1 1 0:1 / / rw - ext4 /dev/sda rw\n".into(),
+            "mounts" => self.overlay.mounts_text(),
+            "mountinfo" => self.overlay.mountinfo_text(),
             "stat" => format!(
                 "{id} ({name}) S {parent} {group} {group} 0 -1 0 0 0 0 0 0 0 0 0 20 0 {threads} 0 0 {RESIDENT_BYTES} {pages} {}{}\n",
                 libc::RLIM_INFINITY,

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
+use std::fs::File;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -9,14 +10,19 @@ use std::sync::Arc;
 use nix::errno::Errno;
 
 use super::clocks::SECOND;
-use super::disk::{Disk, NameChange, Scope};
+use super::disk::{Contents, Disk, Extents, NameChange, PAGE, Scope};
 use super::failure::{Result, fail};
 use super::mounts::Mounts;
-use crate::{DiskAccess, DiskFault, FileEvent, FileState, Root, SyncId};
+use super::peers::{Peers, SHARED_INODE};
+use super::space::Space;
+use crate::{DISK_BYTES, DiskAccess, DiskFault, FileEvent, FileState, Root, SharedNews, SyncId};
 
-/// What a node's files may take in all. Each name counts as [`NAME_BYTES`].
-pub(crate) const DISK_BYTES: u64 = 1 << 30;
-pub(super) const NAME_BYTES: u64 = 4096;
+/// What a name counts for towards the limit of a node's files.
+pub(super) const NAME_BYTES: u64 = PAGE;
+/// The largest size of a file. The machine's file system may have any limit above that.
+const LARGEST_FILE: u64 = 1 << 40;
+/// The name that a file of `memfd_create` has for a moment. The size of that folder is no limit for it.
+pub(super) const MEMORY_FILE: &str = "/dev/shm/memfd:";
 /// The inode numbers of the node's own files begin here, above those of the machine's files.
 const FIRST_INODE: u64 = 1 << 24;
 
@@ -27,11 +33,7 @@ pub(crate) struct Ledger {
     /// The files of the machine that the guest has removed.
     pub(super) removed: BTreeSet<PathBuf>,
     pub(super) inodes: u64,
-    pub(super) used_bytes: u64,
-    /// The space of files that were written after their last name had gone, by the inode number that the guest is told.
-    orphans: BTreeMap<u64, u64>,
-    /// Whether a change was refused for the limit of [`DISK_BYTES`].
-    pub(super) has_overflowed: bool,
+    pub(super) space: Space,
     /// Without one, all that is written is durable at once.
     pub(super) disk: Option<Disk>,
     pub(super) folders: Folders,
@@ -93,7 +95,8 @@ impl Ledger {
         self.notes.entry(real_inode).or_insert_with(|| {
             self.inodes += 1;
             Note {
-                inode: FIRST_INODE + self.inodes,
+                inode: (SHARED_INODE * u64::from(self.mounts.peers.is_some()))
+                    | (FIRST_INODE + self.inodes),
                 mode: 0o755,
                 times: Times::default(),
                 size: 0,
@@ -102,15 +105,56 @@ impl Ledger {
         })
     }
 
+    /// A note for something new. The kernel may have used its real number before.
+    pub(super) fn new_note(&mut self, real_inode: u64, mode: u32, wall_ns: u64) -> Note {
+        self.notes.remove(&real_inode);
+        Note {
+            mode,
+            times: Times::all(wall_ns),
+            ..*self.note(real_inode)
+        }
+    }
+
+    pub(super) fn limit_bytes(&self) -> u64 {
+        self.mounts.limit_bytes.unwrap_or(DISK_BYTES)
+    }
+
+    pub(crate) fn set_limit(&mut self, bytes: u64) {
+        self.mounts.limit_bytes = Some(bytes);
+    }
+
     pub(crate) fn free_bytes(&self) -> u64 {
-        DISK_BYTES.saturating_sub(self.used_bytes)
+        self.limit_bytes().saturating_sub(self.space.used_bytes())
+    }
+
+    /// How many of these bytes of a file fit into the size of its file system. It fails if none does, or if they exceed the limit.
+    fn fitting(&mut self, inode: u64, bytes: &Range<u64>) -> Result<u64> {
+        if bytes.end > LARGEST_FILE {
+            return fail(Errno::EFBIG);
+        }
+        let mut end = bytes.end;
+        let file_system = self.space.file_system_of(inode);
+        if let Some(mut spare) = file_system.and_then(|number| self.spare_pages(number)) {
+            for hole in self.space.holes(inode, bytes) {
+                let Some(rest) = spare.checked_sub(hole.end - hole.start) else {
+                    end = (hole.start + spare) * PAGE;
+                    break;
+                };
+                spare = rest;
+            }
+        }
+        if end <= bytes.start {
+            return fail(Errno::ENOSPC);
+        }
+        self.check_space(self.space.missing_pages(inode, &(bytes.start..end)) * PAGE)?;
+        Ok(end - bytes.start)
     }
 
     pub(super) fn check_space(&mut self, growth: u64) -> Result<()> {
         if growth <= self.free_bytes() {
             return Ok(());
         }
-        self.has_overflowed = true;
+        self.space.has_overflowed = true;
         fail(Errno::ENOSPC)
     }
 
@@ -137,9 +181,8 @@ impl Ledger {
         wall_ns: u64,
     ) -> Result<u64> {
         let before = *self.note(real_inode);
-        self.check_space(bytes.end.saturating_sub(before.size))?;
+        let bytes = bytes.start..bytes.start + self.fitting(before.inode, &bytes)?;
         let mut length = bytes.end - bytes.start;
-        self.note_change(path);
         if let Some(disk) = self.disk_of(path) {
             length = disk.room(before.inode, &bytes);
             disk.admit(path, length, length == 0)?;
@@ -150,6 +193,8 @@ impl Ledger {
                     .then(|| DiskAccess::RefusedWrite(path.to_owned())),
             );
         }
+        self.space
+            .fill(before.inode, &(bytes.start..bytes.start + length));
         self.modify(real_inode, before.size.max(bytes.start + length), wall_ns);
         Ok(length)
     }
@@ -162,14 +207,18 @@ impl Ledger {
         wall_ns: u64,
     ) -> Result<()> {
         let before = *self.note(real_inode);
-        self.check_space(size.saturating_sub(before.size))?;
-        self.note_change(path);
+        if size > LARGEST_FILE {
+            return fail(Errno::EFBIG);
+        }
         if let Some(disk) = self.disk_of(path) {
             disk.admit(path, 0, false)?;
             disk.mark_resized(before.inode, before.size, size);
             if size != before.size {
                 disk.tell(|| FileEvent::Resize(path.to_owned(), size));
             }
+        }
+        if size <= before.size {
+            self.space.free(before.inode, &(size..u64::MAX));
         }
         self.modify(real_inode, size, wall_ns);
         Ok(())
@@ -182,12 +231,18 @@ impl Ledger {
         bytes: &Range<u64>,
     ) -> Result<()> {
         let inode = self.note(real_inode).inode;
-        let Some(disk) = self.disk_of(path) else {
-            return Ok(());
-        };
-        let is_short = disk.room(inode, bytes) < bytes.end - bytes.start;
-        disk.admit(path, 0, is_short)
-            .map(|()| disk.mark_allocated(inode, bytes))
+        if self.fitting(inode, bytes)? < bytes.end - bytes.start {
+            return fail(Errno::ENOSPC);
+        }
+        if let Some(disk) = self.disk_of(path) {
+            let is_short = disk.room(inode, bytes) < bytes.end - bytes.start;
+            disk.admit(path, 0, is_short)?;
+            disk.mark_allocated(inode, bytes);
+        }
+        self.space.fill(inode, bytes);
+        let size = self.note(real_inode).size;
+        self.set_size(real_inode, size);
+        Ok(())
     }
 
     /// Accounts for bytes of a file that become zeros, and give their space back.
@@ -198,12 +253,12 @@ impl Ledger {
         wall_ns: u64,
     ) -> Result<()> {
         let note = *self.note(real_inode);
-        self.note_change(path);
         if let Some(disk) = self.disk_of(path) {
             disk.admit(path, 0, false)?;
             disk.mark_punched(note.inode, bytes);
             disk.tell(|| FileEvent::Punch(path.to_owned(), bytes.clone()));
         }
+        self.space.free(note.inode, bytes);
         self.modify(real_inode, note.size, wall_ns);
         Ok(())
     }
@@ -216,12 +271,9 @@ impl Ledger {
 
     pub(super) fn set_size(&mut self, real_inode: u64, size: u64) {
         let note = self.note(real_inode);
-        let (before, orphan) = (
-            std::mem::replace(&mut note.size, size),
-            (!note.has_name).then_some(note.inode),
-        );
-        self.used_bytes = self.used_bytes.saturating_sub(before) + size;
-        self.orphans.extend(orphan.map(|inode| (inode, size)));
+        note.size = size;
+        let orphan = (!note.has_name).then_some(note.inode);
+        self.space.orphans.extend(orphan);
     }
 
     /// Does something to the inode of a file on the disk, if there is a disk.
@@ -240,7 +292,7 @@ impl Ledger {
             return;
         };
         note.has_name = false;
-        self.used_bytes = (self.used_bytes).saturating_sub(std::mem::take(&mut note.size));
+        self.space.orphans.extend(is_file.then_some(note.inode));
         // A disk holds its files open. The kernel may give any other number to something new, or not, so its note cannot stay.
         if !is_file
             && let (Some(note), Some(disk)) = (self.notes.remove(&real_inode), &mut self.disk)
@@ -251,17 +303,27 @@ impl Ledger {
 
     /// Frees the space of the files without a name, but for those with these real inode numbers, which are open.
     pub(crate) fn free_orphans(&mut self, open: impl Iterator<Item = u64>) {
-        if self.orphans.is_empty() {
+        if self.space.orphans.is_empty() {
             return;
         }
         let open = BTreeSet::from_iter(open.filter_map(|it| Some(self.notes.get(&it)?.inode)));
-        for (_, size) in self.orphans.extract_if(.., |it, _| !open.contains(it)) {
-            self.used_bytes = self.used_bytes.saturating_sub(size);
-        }
+        self.space.free_orphans(&open);
     }
 
     pub(crate) fn mark_mapped(&mut self, real_inode: u64) {
+        let inode = self.note(real_inode).inode;
+        self.space.mark_mapped(inode);
         self.on_disk(real_inode, Disk::mark_mapped);
+    }
+
+    /// Whether the guest has removed what the machine has at a path.
+    pub(super) fn is_removed(&self, path: &Path) -> bool {
+        !self.removed.is_empty() && path.ancestors().any(|folder| self.removed.contains(folder))
+    }
+
+    /// Puts all changes of names on the disk at once.
+    pub(super) fn commit_names(&mut self) {
+        (self.disk.iter_mut()).for_each(|disk| disk.commit_names(&self.removed));
     }
 
     pub(super) fn record(&mut self, change: NameChange) {
@@ -277,24 +339,42 @@ impl Ledger {
     pub(super) fn reboot(&mut self, before: &Self, removed: BTreeSet<PathBuf>) {
         (self.inodes, self.removed) = (before.inodes, removed);
         self.mounts.clone_from(&before.mounts);
+        self.space.has_overflowed = before.space.has_overflowed;
     }
 
     pub(super) fn notes_by_inode(&self) -> BTreeMap<u64, Note> {
         self.notes.values().map(|it| (it.inode, *it)).collect()
     }
 
-    /// Takes over the note on a file that has been made anew.
-    pub(super) fn adopt(&mut self, real_inode: u64, note: Note, size: u64) {
-        self.used_bytes += NAME_BYTES + size;
+    /// Accounts for something new, with its real file and its bytes if it is a file.
+    pub(super) fn add(
+        &mut self,
+        (path, real_inode): (&Path, u64),
+        note: Note,
+        file: Option<(File, Contents)>,
+    ) {
+        let size = file.as_ref().map_or(0, |(_, contents)| contents.length);
+        let extents = file.as_ref().map(|(_, contents)| contents.extents());
+        self.adopt((path, real_inode), Note { size, ..note }, extents);
+        if let Some(((cache, contents), disk)) = file.zip(self.disk_of(path)) {
+            disk.add_file(note.inode, cache, contents);
+        }
+    }
+
+    /// Takes over the note on something that has been made anew, with its pages if it is a file.
+    pub(super) fn adopt(
+        &mut self,
+        (path, real_inode): (&Path, u64),
+        note: Note,
+        extents: Option<Extents>,
+    ) {
+        self.space.names += 1;
+        if let Some(extents) = extents {
+            let file_system = (path.as_os_str() != MEMORY_FILE).then(|| self.file_system_of(path));
+            self.space.add_file(note.inode, file_system, extents);
+        }
         let has_name = true;
-        self.notes.insert(
-            real_inode,
-            Note {
-                size,
-                has_name,
-                ..note
-            },
-        );
+        self.notes.insert(real_inode, Note { has_name, ..note });
     }
 
     /// Forgets all files.
@@ -315,6 +395,19 @@ impl Ledger {
 
     pub(crate) fn set_root(&mut self, root: Root) {
         (self.root, self.folders) = (Some(Arc::new(root)), Folders::default());
+    }
+
+    pub(crate) fn root(&self) -> Option<&Root> {
+        self.root.as_deref()
+    }
+
+    pub(crate) fn add_peers(&mut self) {
+        self.mounts.peers = Some(Peers::default());
+    }
+
+    pub(crate) fn take_news(&mut self) -> SharedNews {
+        let peers = self.mounts.peers.as_mut();
+        peers.map(Peers::take_news).unwrap_or_default()
     }
 
     pub(crate) fn add_disk(&mut self) {
@@ -359,12 +452,8 @@ impl Ledger {
         Ok(())
     }
 
-    /// Puts syncs on the disk, or with the seed of a failure a part of them.
-    pub(crate) fn persist(&mut self, last: SyncId, failure: Option<u64>) {
-        match (&mut self.disk, failure) {
-            (Some(disk), Some(seed)) => disk.fail(last, seed),
-            (Some(disk), None) => disk.persist(last),
-            (None, _) => {}
-        }
+    /// Puts the syncs of a node on the disk, or with the seed of a failure a part of them.
+    pub(crate) fn persist(&mut self, last: (usize, SyncId), failure: Option<u64>) {
+        (self.disk.iter_mut()).for_each(|disk| disk.end_syncs(last, failure));
     }
 }

@@ -17,12 +17,11 @@ use super::clocks::{Clocks, MILLISECOND, NEVER};
 use super::executable::{Executable, Language};
 use super::failure::{Failure, Result};
 use super::launch::{self, Invocation};
-use super::ledger::DISK_BYTES;
 use super::mappings::Backings;
 use super::missing::Missing;
+use super::neighbours::Neighbours;
 use super::net::{SERVER_USER, system_files};
 use super::objects::{Device, Kind, Objects, STDIN};
-use super::overlay::Overlay;
 use super::pace::Processor;
 use super::process::{Exit, INIT, Id, Pending, Process, Thread, Zombie, all_threads, first_id};
 use super::random::{Digest, Random};
@@ -31,6 +30,7 @@ use super::schedule::Scheduler;
 use super::stdio::{DirectStdin, Output, Wiring};
 use super::templates::{self, Shim};
 use super::tracee::Tracee;
+use super::view::View;
 use crate::{
     Arrival, Clock, CommandId, ConnectionId, Crash, Departure, Directory, Ending, Limits, Pace,
     Report, Start, StartError,
@@ -71,7 +71,8 @@ pub(crate) struct Machine {
     pub(super) objects: Objects,
     pub(super) segments: Segments,
     pub(super) watches: Watches,
-    pub(super) overlay: Overlay,
+    pub(super) overlay: View,
+    pub(super) neighbours: Neighbours,
     /// The numbers that the guest has been told for files of the machine, by device and inode.
     pub(super) inodes: BTreeMap<(u64, u64), u64>,
     pub(super) outputs: [Output; 2],
@@ -216,7 +217,8 @@ impl Machine {
             objects: Objects::default(),
             segments: Segments::default(),
             watches: Watches::default(),
-            overlay: Overlay(directory.clone()),
+            overlay: View(directory.clone()),
+            neighbours: Neighbours::default(),
             inodes: BTreeMap::new(),
             outputs: Default::default(),
             direct_stdin: is_go
@@ -241,7 +243,7 @@ impl Machine {
             is_visited: !start.is_plain,
             trace: None,
         };
-        directory.ledger().mounts.shared_changes.clear();
+        machine.neighbours.exist = directory.sharing().is_some();
         machine.lead_to(executable);
         machine.open_stdio()?;
         machine.enter(invocation)?;
@@ -340,6 +342,7 @@ impl Machine {
             self.release_robust_futexes(..);
         }
         self.processes.clear();
+        self.with_peers(|peers, number| peers.leave(number));
     }
 
     fn open_stdio(&mut self) -> Result<()> {
@@ -384,7 +387,7 @@ impl Machine {
     /// Runs the guest at the present time, and returns the time at which it wants to go on.
     pub(super) fn advance(&mut self) -> u64 {
         let stops = self.stops;
-        let mut result = self.run_until_all_wait();
+        let mut result = (self.learn_of_neighbours()).and_then(|()| self.run_until_all_wait());
         if self.stops != stops || self.ending.is_some() || !self.is_repeatable || result.is_err() {
             result = self.collect_output().and(result);
             self.read_complaints();
@@ -395,6 +398,7 @@ impl Machine {
             NEVER
         });
         if self.ending.is_none() {
+            self.tell_neighbours();
             return next;
         }
         self.kill_all();
@@ -478,11 +482,7 @@ impl Machine {
 
     pub(crate) fn report(&self) -> Report {
         let mut report = self.refusals.report();
-        if self.overlay.0.ledger().has_overflowed {
-            let limit = format!("{} GiB of files", DISK_BYTES >> 30);
-            report.exceeded_limits.insert(limit);
-        }
-        (report.shared_changes).clone_from(&self.overlay.0.ledger().mounts.shared_changes);
+        self.overlay.add_to_report(&mut report);
         report.ipv6_only_ports = self.objects.sockets.bound_ports.ipv6_only();
         report.code_files.clone_from(&self.code_files.borrow());
         report

@@ -192,17 +192,13 @@ impl Machine {
 
     /// The mappings of a process that a fork would share, or whose files can change.
     pub(super) fn backed_mappings(&self, process: &Process) -> Result<Vec<(Backing, Mapping)>> {
-        let root = self
-            .overlay
-            .0
-            .existing()
-            .map(std::fs::canonicalize)
-            .transpose()?;
+        let folders = self.overlay.real_folders()?;
+        let is_own = |path: &Path| folders.iter().any(|(folder, _)| path.starts_with(folder));
         let memory = format!("/memfd:{MEMORY}{DELETED}");
-        let backed = |it: Mapping| match &root {
-            _ if it.path.as_os_str() == &*memory => Some((Backing::Memory(it.real_inode), it)),
-            Some(root) if it.path.starts_with(root) => Some((Backing::File(it.real_inode), it)),
-            _ => None,
+        let backed = |it: Mapping| match () {
+            () if it.path.as_os_str() == &*memory => Some((Backing::Memory(it.real_inode), it)),
+            () if is_own(&it.path) => Some((Backing::File(it.real_inode), it)),
+            () => None,
         };
         Ok(process
             .tracee
@@ -246,12 +242,18 @@ impl Machine {
 
     /// The mappings of the node's own files that overlap so many bytes from an address on, with the guest's paths.
     pub(super) fn own_mappings(&self, address: u64, length: u64) -> Result<Vec<Mapping>> {
-        let Some(root) = self.overlay.0.existing() else {
+        let (folders, end) = (self.overlay.real_folders()?, address.saturating_add(length));
+        if folders.is_empty() {
             return Ok(Vec::new());
-        };
-        let (root, end) = (std::fs::canonicalize(root)?, address.saturating_add(length));
+        }
         let own = |mapping: Mapping| {
-            let path = Path::new("/").join(mapping.path.strip_prefix(&root).ok()?);
+            let path = folders.iter().find_map(|(folder, is_shared)| {
+                let path = Path::new("/").join(mapping.path.strip_prefix(folder).ok()?);
+                match is_shared {
+                    true => self.overlay.0.visible_path(&path),
+                    false => Some(path),
+                }
+            })?;
             let overlaps = mapping.addresses.start < end && address < mapping.addresses.end;
             overlaps.then_some(Mapping { path, ..mapping })
         };

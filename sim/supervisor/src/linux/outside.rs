@@ -9,6 +9,7 @@ use nix::errno::Errno;
 
 use super::failure::{Failure, Result, fail};
 use super::overlay::{Content, Overlay};
+use super::view::View;
 use crate::{Directory, Harm};
 
 fn as_io(failure: Failure) -> io::Error {
@@ -33,34 +34,39 @@ fn put(overlay: &Overlay, path: &Path, content: &Content, mode: u32) -> Result<(
     if ledger.is_in_memory(path) {
         let installed = (Arc::new(content.clone()), mode);
         ledger.mounts.installed.insert(path.to_owned(), installed);
-    } else if let Some(disk) = &mut ledger.disk {
-        disk.commit_names(&ledger.removed);
+    } else {
+        ledger.commit_names();
     }
     Ok(())
 }
 
+/// The same at a path of the guest.
+fn put_at(directory: &Directory, path: &Path, content: &Content, mode: u32) -> io::Result<()> {
+    let place = View(directory.clone()).place(path);
+    put(&place.overlay, &place.path, content, mode).map_err(as_io)
+}
+
 pub(crate) fn put_folder(directory: &Directory, path: &Path) -> io::Result<()> {
     // PostgreSQL and others refuse a folder that everybody can read.
-    put(&Overlay(directory.clone()), path, &Content::Folder, 0o700).map_err(as_io)
+    put_at(directory, path, &Content::Folder, 0o700)
 }
 
 pub(crate) fn ensure_folder(directory: &Directory, path: &Path, mode: u32) -> io::Result<()> {
-    let overlay = Overlay(directory.clone());
-    match overlay.find(path) {
+    let place = View(directory.clone()).place(path);
+    match place.overlay.find(&place.path) {
         Some(_) => Ok(()),
-        None => put(&overlay, path, &Content::Folder, mode).map_err(as_io),
+        None => put_at(directory, path, &Content::Folder, mode),
     }
 }
 
-pub(crate) fn put_file(directory: &Directory, path: &Path, bytes: &[u8]) -> io::Result<()> {
-    let mode = if bytes.starts_with(b"#!") {
-        0o700
-    } else {
-        0o600
-    };
+pub(crate) fn put_file(
+    directory: &Directory,
+    path: &Path,
+    bytes: &[u8],
+    mode: u32,
+) -> io::Result<()> {
     directory.ledger().mounts.scratch.add_text(bytes);
-    let content = Content::File(bytes.to_vec());
-    put(&Overlay(directory.clone()), path, &content, mode).map_err(as_io)
+    put_at(directory, path, &Content::File(bytes.to_vec()), mode)
 }
 
 pub(crate) fn persist_all(directory: &Directory) -> io::Result<()> {

@@ -8,7 +8,6 @@ use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
 use std::fs::{self, File, FileType, Metadata, OpenOptions};
 use std::io::Write;
-use std::ops::Range;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt, symlink};
 use std::path::{Path, PathBuf};
@@ -17,10 +16,11 @@ use std::sync::Arc;
 use nix::errno::Errno;
 use nix::libc;
 
-use super::disk::{Disk, NameChange, Named};
+use super::disk::{Contents, Disk, NameChange, Named};
 use super::environment;
 use super::failure::{Failure, Result, fail};
-use super::ledger::{Ledger, NAME_BYTES, Note, Times};
+use super::ledger::{Ledger, NAME_BYTES};
+use super::peers::first_inode;
 use crate::{Directory, directory};
 
 #[derive(Clone)]
@@ -30,6 +30,8 @@ pub(crate) struct OpenFile {
     pub(crate) path: PathBuf,
     /// Its real inode number, if it is in the node's directory.
     pub(crate) own: Option<u64>,
+    /// The inode number that guests are told, if it is in a shared storage.
+    pub(crate) shared_inode: Option<u64>,
     pub(crate) position: u64,
     /// How many failed syncs of the file it has reported, or came before it.
     pub(crate) seen_errors: u64,
@@ -110,10 +112,9 @@ impl Overlay {
 
     fn shows_machine(&self, path: &Path) -> bool {
         let ledger = self.0.ledger();
-        let removed = &ledger.removed;
-        let is_removed =
-            !removed.is_empty() && path.ancestors().any(|ancestor| removed.contains(ancestor));
-        !is_removed && !ledger.is_covered(path) && !path.file_name().is_some_and(is_concealed)
+        !ledger.is_removed(path)
+            && !ledger.is_covered(path)
+            && !path.file_name().is_some_and(is_concealed)
     }
 
     fn is_listed(&self, path: &Path) -> bool {
@@ -172,10 +173,10 @@ impl Overlay {
     }
 
     /// The guest's path for a real one. The copy of a program that the node has written has that path as its name.
-    pub(crate) fn guest_path(&self, real: &Path) -> PathBuf {
+    pub(crate) fn guest_path(&self, real: &Path) -> Option<PathBuf> {
         let copy = real.as_os_str().as_bytes().strip_prefix(b"/memfd:");
         if let Some(path @ [b'/', ..]) = copy.and_then(|it| it.strip_suffix(b" (deleted)")) {
-            return OsStr::from_bytes(path).into();
+            return Some(OsStr::from_bytes(path).into());
         }
         let root = self
             .0
@@ -183,7 +184,6 @@ impl Overlay {
             .and_then(|root| fs::canonicalize(root).ok());
         root.and_then(|root| Some(Path::new("/").join(real.strip_prefix(root).ok()?)))
             .or_else(|| self.0.ledger().root.as_ref()?.guest_path(real))
-            .unwrap_or_else(|| real.to_owned())
     }
 
     pub(crate) fn list(&self, path: &Path) -> Result<BTreeMap<OsString, FileType>> {
@@ -196,17 +196,6 @@ impl Overlay {
             }),
         };
         let mut all = entries(&self.real_path(path))?;
-        let root = self.0.ledger().root.clone();
-        let mounts = root
-            .iter()
-            .flat_map(|root| &root.mounts)
-            .filter(|(target, _)| target.parent() == Some(path));
-        all.extend(mounts.filter_map(|(target, real)| {
-            Some((
-                target.file_name()?.into(),
-                fs::metadata(real).ok()?.file_type(),
-            ))
-        }));
         all.retain(|(name, _)| self.is_listed(&path.join(name)));
         if let Some(root) = self.0.existing() {
             // A folder of the machine stays unlisted when the guest writes into it.
@@ -273,12 +262,6 @@ impl Overlay {
         mode: u32,
         wall_ns: u64,
     ) -> Result<u64> {
-        self.0.ledger().note_change(path);
-        self.add(path, content, mode, wall_ns)
-    }
-
-    /// The same, but it need not be new to the guest.
-    fn add(&self, path: &Path, content: &Content, mode: u32, wall_ns: u64) -> Result<u64> {
         let (named, size) = match content {
             Content::Folder => (Named::Folder, 0),
             Content::File(bytes) => (Named::File, bytes.len() as u64),
@@ -286,44 +269,83 @@ impl Overlay {
         };
         self.0.ledger().admit(path, size, NAME_BYTES + size)?;
         let real_inode = self.put(path, content)?;
-        let is_on_disk = matches!(named, Named::File) && self.0.ledger().disk_of(path).is_some();
-        let cache = is_on_disk.then(|| self.open_real(path)).transpose()?;
-        let mut ledger = self.0.ledger();
-        // The kernel may have used the number before.
-        ledger.notes.remove(&real_inode);
-        let note = Note {
-            mode,
-            times: Times::all(wall_ns),
-            ..*ledger.note(real_inode)
-        };
-        ledger.adopt(real_inode, note, size);
+        let file = matches!(named, Named::File).then(|| self.open_real(path));
+        let file = file.transpose()?;
+        let contents = file.as_ref().filter(|_| size > 0).map(Contents::of);
+        let file = file.zip(Some(contents.transpose()?.unwrap_or_default()));
+        let ledger = &mut *self.0.ledger();
+        let note = ledger.new_note(real_inode, mode, wall_ns);
+        ledger.add((path, real_inode), note, file);
         ledger.record(NameChange::Create(path.to_owned(), named, note));
-        if let (Some(disk), Some(cache)) = (&mut ledger.disk, cache) {
-            disk.add_file(note.inode, cache)?;
-        }
         Ok(note.inode)
     }
 
-    /// Makes a file or link of the machine the node's own, so that it can be changed.
+    /// Makes a file or link of the machine the node's own, so that it can be changed. To the guest that is no change: no fault refuses it,
+    /// and its name is on the disk.
     pub(crate) fn copy_up(&self, path: &Path, real: &Real, keep_bytes: bool) -> Result<()> {
-        let Real {
-            metadata,
-            is_own: false,
-        } = real
-        else {
-            return Ok(());
-        };
-        let content = match metadata.file_type() {
-            kind if kind.is_symlink() => Content::Link(fs::read_link(self.real_path(path))?),
+        let (metadata, source) = (&real.metadata, self.real_path(path));
+        let (named, real_inode, file) = match metadata.file_type() {
+            _ if real.is_own => return Ok(()),
+            kind if kind.is_symlink() => {
+                let target = fs::read_link(source)?;
+                let real_inode = self.put(path, &Content::Link(target.clone()))?;
+                (Named::Link(target), real_inode, None)
+            }
             kind if !kind.is_file() => return fail(Errno::EXDEV),
-            _ if !keep_bytes => Content::File(Vec::new()),
             _ => {
-                self.0.ledger().check_space(metadata.len())?;
-                Content::File(fs::read(self.real_path(path))?)
+                let bytes = metadata.len().min(metadata.blocks() * 512) * u64::from(keep_bytes);
+                self.0.ledger().check_space(NAME_BYTES + bytes)?;
+                let contents = keep_bytes.then(|| Contents::of(&File::open(source)?));
+                let (contents, file) = (
+                    contents.transpose()?.unwrap_or_default(),
+                    self.open_real(path)?,
+                );
+                contents.write_to(&file)?;
+                (Named::File, file.metadata()?.ino(), Some((file, contents)))
             }
         };
-        let mode = metadata.mode() & 0o7777;
-        (self.add(path, &content, mode, modified_ns(metadata))).map(drop)
+        self.take_over((path, real_inode), metadata, named, file);
+        Ok(())
+    }
+
+    /// The same for a folder with all that it holds, so that it can be moved.
+    pub(crate) fn copy_up_folder(&self, path: &Path) -> Result<()> {
+        let Some(folder) = self.find(path).filter(|real| !real.is_own) else {
+            return Ok(());
+        };
+        for inner in self.list(path)?.keys().map(|name| path.join(name)) {
+            match self.find(&inner) {
+                Some(real) if real.metadata.is_dir() => self.copy_up_folder(&inner)?,
+                Some(real) => self.copy_up(&inner, &real, true)?,
+                None => {}
+            }
+        }
+        let made = self.in_directory(path).map(|metadata| metadata.ino());
+        let real_inode = made.map_or_else(|| self.put(path, &Content::Folder), Ok)?;
+        self.take_over((path, real_inode), &folder.metadata, Named::Folder, None);
+        self.hide(path);
+        self.0.ledger().commit_names();
+        Ok(())
+    }
+
+    fn take_over(
+        &self,
+        (path, real_inode): (&Path, u64),
+        original: &Metadata,
+        named: Named,
+        file: Option<(File, Contents)>,
+    ) {
+        let ledger = &mut *self.0.ledger();
+        // The real time of a folder differs between machines.
+        let wall_ns = modified_ns(original) * u64::from(!original.is_dir());
+        let mut note = ledger.new_note(real_inode, original.mode() & 0o7777, wall_ns);
+        if ledger.mounts.peers.is_some() {
+            note.inode = first_inode(path);
+        }
+        ledger.add((path, real_inode), note, file);
+        if let Some(disk) = ledger.disk_of(path) {
+            disk.adopt_name(path, named, note);
+        }
     }
 
     pub(super) fn open_real(&self, path: &Path) -> Result<File> {
@@ -350,24 +372,13 @@ impl Overlay {
             file: Arc::new(file),
             path: path.to_owned(),
             own,
+            shared_inode: None,
             position: 0,
         })
     }
 
-    /// Drops the clean pages among these bytes of a file from the cache.
-    pub(crate) fn evict(&self, open: &OpenFile, bytes: &Range<u64>) -> Result<()> {
-        let result = open.own.and_then(|it| {
-            self.0
-                .ledger()
-                .on_disk(it, |disk, inode| disk.evict(inode, bytes))
-        });
-        Ok(result.unwrap_or(Ok(()))?)
-    }
-
     /// Removes a file, a link or an empty directory from the guest's view.
     pub(crate) fn remove(&self, path: &Path) -> Result<()> {
-        self.0.ledger().check_unmounted(path)?;
-        self.0.ledger().note_change(path);
         self.0.ledger().admit(path, 0, 0)?;
         self.vacate(path)?;
         let change = NameChange::Remove(path.to_owned(), self.hide(path));
@@ -391,21 +402,8 @@ impl Overlay {
         if metadata.is_dir() || metadata.nlink() == 1 {
             ledger.retire(metadata.ino(), metadata.is_file());
         }
-        ledger.used_bytes = ledger.used_bytes.saturating_sub(NAME_BYTES);
+        ledger.space.names = ledger.space.names.saturating_sub(1);
         Ok(())
-    }
-
-    /// Whether a path is known to be a directory, with no link on the way.
-    pub(crate) fn is_resolved(&self, folder: &Path) -> bool {
-        self.0
-            .ledger()
-            .folders
-            .resolved
-            .contains(folder.as_os_str())
-    }
-
-    pub(crate) fn note_resolved(&self, folder: &Path) {
-        self.0.ledger().folders.resolved.insert(folder.into());
     }
 
     fn forget_folders(&self) {
@@ -423,10 +421,6 @@ impl Overlay {
 
     /// Moves something of the node's own, in place of what is at `to`.
     pub(crate) fn rename(&self, from: &Path, to: &Path) -> Result<()> {
-        for path in [from, to] {
-            self.0.ledger().check_unmounted(path)?;
-            self.0.ledger().note_change(path);
-        }
         self.0.ledger().admit(to, 0, 0)?;
         let source = self.in_directory(from);
         if let (Some(source), Some(_)) = (&source, self.find(to)) {
@@ -449,22 +443,15 @@ impl Overlay {
     }
 
     pub(crate) fn link(&self, from: &Path, to: &Path) -> Result<()> {
-        self.0.ledger().note_change(to);
         self.0.ledger().admit(to, 0, NAME_BYTES)?;
         let (from, real) = (self.prepare(from)?, self.prepare(to)?);
         fs::hard_link(from, &real)?;
         let named = fs::read_link(&real).map_or(Named::File, Named::Link);
         let mut ledger = self.0.ledger();
-        ledger.used_bytes += NAME_BYTES;
+        ledger.space.names += 1;
         let note = *ledger.note(fs::symlink_metadata(real)?.ino());
         ledger.record(NameChange::Create(to.to_owned(), named, note));
         Ok(())
-    }
-
-    /// Whether an open file is still found by the path that opened it.
-    pub(crate) fn can_reopen(&self, file: &OpenFile) -> bool {
-        file.own.is_none()
-            || file.own == self.in_directory(&file.path).map(|metadata| metadata.ino())
     }
 }
 

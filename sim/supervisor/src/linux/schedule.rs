@@ -281,7 +281,7 @@ impl Machine {
     }
 
     fn must_make_way(&mut self, last_stop: u64) -> bool {
-        if self.is_polling() {
+        if self.is_polling() || self.owes_neighbours_a_turn() {
             self.hold();
             return true;
         }

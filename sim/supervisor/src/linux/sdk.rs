@@ -50,6 +50,7 @@ impl Machine {
             file: library()?,
             path: PATH.into(),
             own: None,
+            shared_inode: None,
             position: 0,
             seen_errors: 0,
         })

@@ -83,7 +83,7 @@ impl Machine {
     /// Fails if a SIGBUS at this address lies within a file of the node. The kernel has then found no space for the page.
     pub(super) fn check_bus_error(&self, address: u64) -> Result<()> {
         for mapping in self.own_mappings(address, 1)? {
-            let size = self.overlay.0.ledger().note(mapping.real_inode).size;
+            let size = self.overlay.note(&mapping.path, mapping.real_inode).size;
             if mapping.offset + (address - mapping.addresses.start) < size {
                 return Err(no_space());
             }

@@ -101,7 +101,7 @@ fn environment_is_fixed_but_for_the_paths_of_runtimes() {
 fn limit_at_which_a_call_fails_is_reported() {
     for (script, limit) in [
         ("while :; do sleep 9 & done", "256 processes"),
-        ("truncate -s 2G /big", "1 GiB of files"),
+        ("fallocate -l 2G /big", "1 GiB of files"),
     ] {
         let report = launch(shell(script)).guest.report();
         assert_eq!(Vec::from_iter(report.exceeded_limits), [limit]);

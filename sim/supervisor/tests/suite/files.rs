@@ -37,6 +37,10 @@ tests_of! { compare_files:
     space_is_reserved_and_punched:
         ("open a f rw create; write a x*9000; allocate a 0 20000 keep; fstat a; allocate a 5 5000 punch keep; allocate a 0 1 punch;
             allocate a 8000 9000 punch keep; fstat a");
+    holes_take_no_space_and_can_be_found:
+        ("open a f rw create; resize a 5000000000; blocks a; seek a data 0; seek a hole 7; pwrite a x*5000 8192; pwrite a y 40000; blocks a;
+            seek a data 0; seek a data 9000; seek a hole 9000; seek a data 16384; seek a hole 5000000000; allocate a 8192 4096 punch keep; blocks a;
+            seek a data 0; resize a 12500; blocks a; seek a hole 12288; resize a 10; blocks a; allocate a 0 9000; blocks a");
     vectors_obey_their_offset_and_flags:
         ("open a f rw create; writev2 a ab -; writev2 a c 1; seek a cur 0; writev2 a d 0 append; seek a cur 0; writev2 a e - append;
             seek a cur 0; writev2 a f 0 unknown; readv2 a 3 1; seek a set 2; readv2 a 3 -; seek a cur 0; pipe r w; writev2 w x 0; writev2 w x -; readv2 r 9 -");

@@ -25,6 +25,8 @@ mod sdk;
 #[cfg(supervised)]
 mod services;
 #[cfg(supervised)]
+mod sharing;
+#[cfg(supervised)]
 mod simulation;
 #[cfg(supervised)]
 mod snapshots;

@@ -1,4 +1,4 @@
-//! File systems in memory, mounts that nodes share, and the node's own `/tmp`.
+//! Volumes, file systems in memory, and the node's own `/tmp`.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by a panic")]
 
@@ -6,7 +6,9 @@ use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::Path;
 
-use netsplit_supervisor::{Directory, DiskFault, MountKind, Program, Root, RootedCommand};
+use netsplit_supervisor::{
+    Directory, DiskFault, MountKind, MountPoint, Network, Program, Root, RootedCommand,
+};
 
 use crate::support::{Folder, Run, launch, shell, start};
 
@@ -80,7 +82,8 @@ fn in_root(directory: &Directory, script: &str) -> Run {
         owner: [0; 2],
         digest: String::new(),
     });
-    Run::new(&program.unwrap(), &start(0).directory(directory))
+    let start = start(0).network(Network::new([10, 0, 0, 1].into()));
+    Run::new(&program.unwrap(), &start.directory(directory))
 }
 
 /// A node whose root has these mounts, and the file `/m/old`.
@@ -91,7 +94,11 @@ fn rooted(folder: &Folder, kinds: &[(&str, MountKind)]) -> Directory {
     let of_machine = ["/usr", "/bin", "/lib", "/lib64"].into_iter();
     (root.mounts)
         .extend(of_machine.filter_map(|path| Some((path.into(), fs::canonicalize(path).ok()?))));
-    (root.kinds).extend(kinds.iter().map(|(path, kind)| (path.into(), kind.clone())));
+    (root.points).extend(
+        kinds
+            .iter()
+            .map(|(path, kind)| MountPoint::new(path, kind.clone())),
+    );
     let directory = Directory::with_disk();
     directory.set_root(root);
     for path in kinds.iter().map(|(path, _)| *path).chain(["/tmp"]) {
@@ -124,29 +131,34 @@ fn tmpfs_hides_the_root_and_is_emptied_around_a_volume() {
 }
 
 #[test]
-fn change_in_a_shared_mount_is_reported_and_a_use_is_not() {
-    for (script, expected) in [
-        (
-            "cat /m/old; chmod +x /m/old; touch /m/old /tmp/a /m/own/a; mkdir /m/__pycache__",
-            None,
-        ),
-        ("echo x >>/m/old", Some("/m/old")),
-        ("rm /m/old", Some("/m/old")),
-        ("mkdir /m/new", Some("/m/new")),
-        ("touch /tmp/a; mv /tmp/a /m/b", Some("/m/b")),
-    ] {
-        let folder = Folder::new();
-        let kinds = [
-            ("/m", MountKind::Shared("m".to_owned())),
-            ("/m/own", MountKind::Disk),
-        ];
-        let report = in_root(&rooted(&folder, &kinds), script).guest.report();
-        assert_eq!(
-            report.shared_changes.get("m").and_then(|it| it.to_str()),
-            expected,
-            "{script}"
-        );
+fn volume_is_a_file_system_of_its_own() {
+    let folder = Folder::new();
+    let directory = rooted(
+        &folder,
+        &[("/m", MountKind::Disk), ("/t", MountKind::Memory)],
+    );
+    let script = "stat -c %d / /m/old /t; stat -f -c %T /m /t; cut -d ' ' -f 3,5,8 /proc/self/mountinfo; ln /m/old /new 2>&1 | grep -c cross-device";
+    let run = in_root(&directory, script);
+    assert_eq!(
+        Vec::from_iter(run.stdout.lines()).join(", "),
+        "1, 3, 4, ext2/ext3, tmpfs, 0:1 / ext4, 0:2 /dev/shm tmpfs, 0:3 /m ext4, 0:4 /t tmpfs, 1"
+    );
+}
+
+#[test]
+fn limit_counts_pages_and_can_be_raised() {
+    let directory = Directory::with_disk();
+    let script = "cd /var/tmp; truncate -s 900G sparse; echo x >>sparse; fallocate -l 2G reserved 2>/dev/null && rm reserved && fallocate -l 2G again; echo $?";
+    assert_eq!(life(&directory, script), "1\n");
+    directory.set_limit(3 << 30);
+    directory.lose_power(0).unwrap();
+    let mut run = Run::new(&shell(script), &start(0).directory(&directory));
+    // The tool syncs the file.
+    while run.guest.ended().is_none() {
+        run.guest.end_syncs(u64::MAX, true);
+        run.settle();
     }
+    assert_eq!(run.stdout, "0\n");
 }
 
 /// A folder in the machine's `/tmp`, wherever `TMPDIR` is.

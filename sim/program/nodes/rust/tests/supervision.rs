@@ -86,7 +86,7 @@ fn death_of_an_unsupported_call_is_unknown() {
 }
 
 fn failure_at_a_limit_of_the_supervisor_is_unknown() {
-    let preallocating = store(&format!("truncate -s 2G data && {SERVE}"));
+    let preallocating = store(&format!("fallocate -l 2G data && {SERVE}"));
     preallocating.expect(RUN, 2, &["limit of 1 GiB of files"]);
     store("head -c 70000000 /dev/zero").expect(RUN, 2, &["limit of 64 MiB of output"]);
 }

@@ -10,7 +10,6 @@ use crate::linux::Machine;
 use crate::linux::disk::Disk;
 use crate::linux::failure::{Result, fail};
 use crate::linux::objects::{Kind, Object, ObjectId, PIPE_CAPACITY};
-use crate::linux::overlay::OpenFile;
 use crate::linux::process::Descriptor;
 
 /// The flags that `F_SETFL` changes, and those that only `open` looks at.
@@ -111,16 +110,8 @@ impl Machine {
             .remove(&(number as i32))
             .ok_or(Errno::EBADF)?;
         self.unlock_file(descriptor.object)?;
-        if let Kind::File(OpenFile {
-            own: Some(real_inode),
-            ..
-        }) = self.objects.get(descriptor.object)?.kind
-        {
-            self.overlay
-                .0
-                .ledger()
-                .on_disk(real_inode, Disk::on_close)
-                .transpose()?;
+        if let Kind::File(open) = &self.objects.get(descriptor.object)?.kind {
+            self.overlay.on_disk(open, Disk::on_close).transpose()?;
         }
         self.objects.release(descriptor.object);
         Ok(())

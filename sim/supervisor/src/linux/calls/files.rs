@@ -21,6 +21,7 @@ use crate::linux::lookup::{Entry, Found, Special};
 use crate::linux::objects::{Device, Kind};
 use crate::linux::overlay::{Content, OpenFile, Real};
 use crate::linux::sdk;
+use crate::root::moved;
 
 /// The change of a note by `chmod`.
 pub(super) fn permit(mode: u64) -> impl Fn(&mut Note) {
@@ -39,13 +40,16 @@ impl Machine {
 
     /// Gives back the space of closed files without a name. It is called before anything that needs space.
     pub(super) fn free_orphans(&mut self) {
-        let open = self.objects.open_files().filter_map(|it| it.own);
-        self.overlay.0.ledger().free_orphans(open);
+        for directory in self.overlay.0.with_storage() {
+            let open = self.objects.open_files().filter_map(|it| it.own);
+            directory.ledger().free_orphans(open);
+        }
     }
 
     pub(super) fn truncate(&mut self, path: u64, size: u64) -> Answer {
         self.expect(Change::Named(HERE, path, libc::IN_MODIFY));
-        let file = self.open_file(&self.look_up(HERE, path, true)?, true, true)?;
+        let found = self.look_up(HERE, path, true)?;
+        let file = self.open_file(&found, true, true)?;
         self.resize(&file, size)
     }
 
@@ -75,10 +79,9 @@ impl Machine {
         let (open, bytes) = (self.writable(number)?, offset..offset + length);
         let file = (open.path.as_path(), open.own.ok_or(Errno::EINVAL)?);
         if mode == PUNCH || zeroes {
-            self.overlay
-                .0
-                .ledger()
-                .punch(file, &bytes, self.clocks.wall())?;
+            self.overlay.change_file(file, |ledger, file| {
+                ledger.punch(file, &bytes, self.clocks.wall())
+            })?;
             fallocate(
                 &*open.file,
                 FallocateFlags::from_bits_retain(PUNCH),
@@ -87,7 +90,8 @@ impl Machine {
             )?;
         }
         if mode != PUNCH {
-            self.overlay.0.ledger().allocate(file, &bytes)?;
+            self.overlay
+                .change_file(file, |ledger, file| ledger.allocate(file, &bytes))?;
         }
         match keeps_size || bytes.end <= open.file.metadata()?.len() {
             true => DONE,
@@ -96,7 +100,7 @@ impl Machine {
     }
 
     /// Sets the times of access and of modification from the pair at `times`, whose fractions have this unit. With 0 there are none.
-    pub(super) fn touch(&self, base: u64, path: u64, times: u64, unit: u64) -> Answer {
+    pub(super) fn touch(&mut self, base: u64, path: u64, times: u64, unit: u64) -> Answer {
         let (mut new, now) = ([None; 2], self.clocks.wall());
         for (index, time) in (0..).zip(&mut new) {
             *time = match unit {
@@ -178,7 +182,9 @@ impl Machine {
                 position: 0,
             },
             _ if is_set(libc::O_DIRECTORY) => return fail(Errno::ENOTDIR),
-            Entry::Real(real) if let Some(file) = self.named_pipe(real) => {
+            Entry::Real(real) if let Some(file) = self.named_pipe(&found.path, real) => {
+                self.overlay
+                    .use_endpoint((&found.path, file.0), "named pipe", true);
                 return self.open_named_pipe(file, flags);
             }
             Entry::Real(_) => {
@@ -205,8 +211,19 @@ impl Machine {
         value(self.open(kind, flags)?)
     }
 
+    /// Prepares what is at a path for a change.
+    fn copy_up(&mut self, found: &Found, keep_bytes: bool) -> Result<()> {
+        self.overlay.check_writable(&found.path)?;
+        self.overlay
+            .copy_up(&found.path, found.real()?, keep_bytes)?;
+        match self.neighbours.exist && !found.real()?.is_own {
+            true => self.renew_open_files(),
+            false => Ok(()),
+        }
+    }
+
     /// Opens a regular file. The machine's devices, sockets and named pipes lead out of the simulation, and stay shut.
-    fn open_file(&self, found: &Found, writes: bool, keep_bytes: bool) -> Result<OpenFile> {
+    fn open_file(&mut self, found: &Found, writes: bool, keep_bytes: bool) -> Result<OpenFile> {
         let real = found.real()?;
         if !real.metadata.is_file() {
             return fail(match real.metadata.file_type() {
@@ -215,12 +232,12 @@ impl Machine {
                 _ => Errno::EACCES,
             });
         }
-        let mode = || self.overlay.0.ledger().note(real.metadata.ino()).mode;
+        let mode = || self.overlay.note(&found.path, real.metadata.ino()).mode;
         if real.is_own && mode() & libc::S_IFMT == libc::S_IFSOCK {
             return fail(Errno::ENXIO);
         }
         if writes {
-            self.overlay.copy_up(&found.path, real, keep_bytes)?;
+            self.copy_up(found, keep_bytes)?;
         } else if !real.is_own {
             self.note_read(&found.path);
         }
@@ -248,34 +265,41 @@ impl Machine {
             return fail(Errno::EINVAL);
         }
         let file = (open.path.as_path(), open.own.ok_or(Errno::EINVAL)?);
-        (self.overlay.0.ledger()).resize(file, size, self.clocks.wall())?;
+        self.overlay.change_file(file, |ledger, file| {
+            ledger.resize(file, size, self.clocks.wall())
+        })?;
         open.file.set_len(size)?;
         DONE
     }
 
     /// Changes the note on the file at a path, or with a null `address` on that of the descriptor `base`.
-    pub(super) fn annotate(&self, base: u64, address: u64, change: impl Fn(&mut Note)) -> Answer {
-        let real_inode = if address == 0 {
-            if let Kind::File(open) = &self.object(base)?.kind {
-                open.own
-            } else {
-                None
+    pub(super) fn annotate(
+        &mut self,
+        base: u64,
+        address: u64,
+        change: impl Fn(&mut Note),
+    ) -> Answer {
+        let (path, real_inode) = if address == 0 {
+            match &self.object(base)?.kind {
+                Kind::File(open) => (open.path.clone(), open.own),
+                _ => return DONE,
             }
         } else {
             let found = self.look_up(base, address, true)?;
             if found.real()?.metadata.is_file() {
-                self.overlay.copy_up(&found.path, found.real()?, true)?;
+                self.copy_up(&found, true)?;
             }
-            self.overlay
-                .find(&found.path)
-                .filter(|real| real.is_own)
-                .map(|real| real.metadata.ino())
+            let own = self.overlay.find(&found.path).filter(|real| real.is_own);
+            (found.path, own.map(|real| real.metadata.ino()))
         };
+        self.overlay.check_writable(&path)?;
         if let Some(real_inode) = real_inode {
-            let mut ledger = self.overlay.0.ledger();
-            let note = ledger.note(real_inode);
-            change(note);
-            note.times.changed_ns = self.clocks.wall();
+            // A power loss keeps modes and times.
+            self.overlay.read_file(&path, real_inode, |ledger| {
+                let note = ledger.note(real_inode);
+                change(note);
+                note.times.changed_ns = self.clocks.wall();
+            });
         }
         DONE
     }
@@ -358,21 +382,24 @@ impl Machine {
             Entry::Real(it) if it.is_own && identity(it) == identity(source) => return DONE,
             _ => {}
         }
-        self.overlay.copy_up(&from.path, source, true)?;
+        self.copy_up(&from, true)?;
         if to.free().is_err() {
             self.check_removable(&to, source.metadata.is_dir())?;
         }
         self.overlay.rename(&from.path, &to.path)?;
-        let working = self
-            .processes
-            .iter_mut()
-            .map(|it| &mut it.working_directory);
+        self.follow_rename(&from.path, &to.path);
+        DONE
+    }
+
+    /// Lets open files and working directories follow what has been moved.
+    pub(in crate::linux) fn follow_rename(&mut self, from: &Path, to: &Path) {
+        let processes = self.processes.iter_mut();
+        let working = processes.map(|process| &mut process.working_directory);
         for path in self.objects.paths().chain(working) {
-            if let Ok(rest) = path.strip_prefix(&from.path) {
-                *path = to.path.iter().chain(rest).collect();
+            if let Some(new) = moved(path, from, to) {
+                *path = new;
             }
         }
-        DONE
     }
 
     pub(super) fn link(
@@ -392,7 +419,7 @@ impl Machine {
             .0
             .ledger()
             .check_same_file_system(&from.path, path)?;
-        self.overlay.copy_up(&from.path, source, true)?;
+        self.copy_up(&from, true)?;
         self.overlay.link(&from.path, path).and(DONE)
     }
 

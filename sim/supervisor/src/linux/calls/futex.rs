@@ -170,6 +170,7 @@ impl Machine {
     /// Wakes all who may wait for this word of shared memory. Another process may have it at another address, but not at another
     /// place within its page.
     fn wake_other_processes(&mut self, at: u64) {
+        self.wake_neighbours(at);
         let own = self.process().id;
         let others = self.processes.iter_mut().filter(|it| it.id != own);
         for thread in others.flat_map(|it| &mut it.threads) {

@@ -1,4 +1,4 @@
-//! Locks on files, among the processes of a guest: `flock`, and those of `fcntl` for processes and for open files.
+//! Locks on files, among the processes of a guest and those of its neighbours: `flock`, and those of `fcntl` for processes and for open files.
 
 use std::ops::Range;
 use std::os::unix::fs::MetadataExt;
@@ -11,9 +11,10 @@ use crate::linux::Machine;
 use crate::linux::clocks::Deadline;
 use crate::linux::failure::{Result, fail};
 use crate::linux::objects::{Kind, ObjectId};
+use crate::linux::peers::SHARED_INODE;
 use crate::linux::process::{Id, Reason};
 
-#[derive(Clone)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Lock {
     /// The inode number that the guest is told.
     file: u64,
@@ -22,7 +23,7 @@ pub(crate) struct Lock {
     is_exclusive: bool,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Owner {
     Process(Id),
     Object(ObjectId),
@@ -31,22 +32,39 @@ pub(crate) enum Owner {
 }
 
 impl Lock {
+    /// Whether its file is in a storage that nodes share.
+    pub(crate) fn is_shared(&self) -> bool {
+        self.file & SHARED_INODE != 0
+    }
+
     fn overlaps(&self, other: &Self) -> bool {
         self.file == other.file
             && self.bytes.start < other.bytes.end
             && other.bytes.start < self.bytes.end
     }
 
+    /// Whether two owners cannot have both.
     fn conflicts(&self, other: &Self) -> bool {
         let is_flock = |lock: &Self| matches!(lock.owner, Owner::Flock(_));
         self.overlaps(other)
-            && self.owner != other.owner
             && is_flock(self) == is_flock(other)
             && (self.is_exclusive || other.is_exclusive)
     }
 }
 
 impl Machine {
+    /// The locks that keep one from being taken, each with whether it is of this guest.
+    fn conflicts(&self, lock: &Lock) -> impl Iterator<Item = (&Lock, bool)> {
+        let own = self
+            .objects
+            .locks
+            .iter()
+            .filter(|held| held.owner != lock.owner);
+        let others = self.neighbours.locks.iter().map(|held| (held, false));
+        let all = own.map(|held| (held, true)).chain(others);
+        all.filter(|(held, _)| held.conflicts(lock))
+    }
+
     pub(super) fn flock(&mut self, number: u64, operation: u64) -> Answer {
         let id = self.object_id(number)?;
         let lock = Lock {
@@ -87,15 +105,18 @@ impl Machine {
             _ => return fail(Errno::EINVAL),
         }
         if asks {
-            let conflicts = self.objects.locks.iter().filter(|it| it.conflicts(&lock));
-            let Some(held) = conflicts.min_by_key(|it| it.bytes.start) else {
+            let Some((held, is_own)) = self
+                .conflicts(&lock)
+                .min_by_key(|(held, _)| held.bytes.start)
+            else {
                 let free = (libc::F_UNLCK as i16).to_le_bytes();
                 return self.tracee().write(address, &free).and(DONE);
             };
             let Range { start, end } = held.bytes;
             let length = if end == u64::MAX { 0 } else { end - start };
             let owner = match held.owner {
-                Owner::Process(id) => id as u64,
+                // A process of another container has no id here.
+                Owner::Process(id) => id as u64 * u64::from(is_own),
                 _ => u32::MAX.into(),
             };
             let words = [held.is_exclusive.into(), start, length, owner];
@@ -131,7 +152,7 @@ impl Machine {
     }
 
     fn set_lock(&mut self, mut lock: Lock, unlocks: bool, waits: bool) -> Answer {
-        if !unlocks && self.objects.locks.iter().any(|it| it.conflicts(&lock)) {
+        if !unlocks && self.conflicts(&lock).next().is_some() {
             self.thread_mut().polls += 1;
             return match waits {
                 true => Ok(Outcome::Block(

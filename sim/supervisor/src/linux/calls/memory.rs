@@ -10,6 +10,7 @@ use super::{Answer, Outcome, Request, has, value};
 use crate::linux::Machine;
 use crate::linux::elf::Elf;
 use crate::linux::failure::{Result, fail};
+use crate::linux::ledger::MEMORY_FILE;
 use crate::linux::mappings::{Backing, new_memory};
 use crate::linux::objects::{Device, Kind};
 use crate::linux::overlay::{Content, OpenFile};
@@ -20,7 +21,7 @@ use crate::linux::x86_64::{Call, PAGE_SIZE};
 impl Machine {
     /// A file of the node's own that has lost its name, as the C library made one before this call existed.
     pub(super) fn memory_file(&mut self, flags: u64) -> Answer {
-        let (path, empty) = (Path::new("/dev/shm/memfd:"), Content::File(Vec::new()));
+        let (path, empty) = (Path::new(MEMORY_FILE), Content::File(Vec::new()));
         self.overlay
             .create(path, &empty, 0o777, self.clocks.wall())?;
         let file = self.overlay.open(path, true)?;
@@ -46,6 +47,9 @@ impl Machine {
         {
             flags |= libc::MAP_ANONYMOUS as u64;
             return self.map_anonymous([address, length, protection, flags, u64::MAX, 0]);
+        }
+        if has(flags, libc::MAP_SHARED) {
+            self.share_mapping(number)?;
         }
         self.note_mapping(number, protection, flags)?;
         let descriptor = self.kernel_descriptor(number)?;
@@ -102,8 +106,7 @@ impl Machine {
         match *own {
             None if has(protection, libc::PROT_EXEC) => self.note_code(path),
             Some(real_inode) if may_write && has(protection, libc::PROT_WRITE) => {
-                self.overlay.0.ledger().note_change(path);
-                self.overlay.0.ledger().mark_mapped(real_inode);
+                self.overlay.mark_mapped(path, real_inode);
             }
             // Many stores map a file only to read it, and a sync of a writable mapping reads all of the file.
             Some(_) if may_write && !self.process().traps_protection => {
@@ -120,7 +123,7 @@ impl Machine {
         let [address, length, protection, ..] = request.arguments;
         if has(protection, libc::PROT_WRITE) {
             for mapping in (self.own_mappings(address, length)?.iter()).filter(|it| it.is_shared) {
-                self.overlay.0.ledger().mark_mapped(mapping.real_inode);
+                self.overlay.mark_mapped(&mapping.path, mapping.real_inode);
             }
         }
         let result = self.tracee().inject(libc::SYS_mprotect, &request.arguments);

@@ -1,6 +1,7 @@
 //! Pipes, with and without a name.
 
 use std::os::unix::fs::MetadataExt;
+use std::path::Path;
 
 use nix::errno::Errno;
 use nix::libc;
@@ -23,10 +24,10 @@ impl Machine {
     }
 
     /// The inode and the mode of a file, if that is a named pipe of the node.
-    pub(super) fn named_pipe(&self, real: &Real) -> Option<(u64, u32)> {
+    pub(super) fn named_pipe(&self, path: &Path, real: &Real) -> Option<(u64, u32)> {
         let note = real
             .is_own
-            .then(|| *self.overlay.0.ledger().note(real.metadata.ino()))?;
+            .then(|| self.overlay.note(path, real.metadata.ino()))?;
         (note.mode & libc::S_IFMT == libc::S_IFIFO).then_some((note.inode, note.mode))
     }
 

@@ -14,11 +14,12 @@ use super::{Answer, DONE, has, value};
 use crate::linux::Machine;
 use crate::linux::clocks::SECOND;
 use crate::linux::failure::{Result, fail};
-use crate::linux::ledger::{DISK_BYTES, Times};
+use crate::linux::ledger::Times;
 use crate::linux::lookup::{Entry, Found, Special};
 use crate::linux::net::socket_inode;
 use crate::linux::objects::{Device, Kind, ObjectId};
 use crate::linux::overlay::modified_ns;
+use crate::linux::peers::first_inode;
 use crate::linux::random::Digest;
 use crate::linux::sdk;
 
@@ -33,6 +34,8 @@ pub(super) struct Status {
     pub(super) mode: u32,
     links: u64,
     size: u64,
+    /// The bytes that it takes, if it can have holes.
+    space: Option<u64>,
     times: Times,
     /// The major and minor number of a device.
     device: [u64; 2],
@@ -63,11 +66,9 @@ impl Status {
         }
     }
 
-    fn at(self, machine: &Machine, path: &Path) -> Self {
-        Self {
-            file_system: machine.overlay.0.ledger().file_system_of(path),
-            ..self
-        }
+    /// Its space in sectors.
+    fn blocks(&self) -> u64 {
+        self.space.unwrap_or(self.size).div_ceil(512)
     }
 
     /// The seconds and nanoseconds of the last access, modification and change.
@@ -80,8 +81,21 @@ impl Status {
         [accessed_ns, modified_ns, changed_ns].map(|it| [it / SECOND, it % SECOND])
     }
 
-    fn device_number(&self) -> u64 {
-        1 + self.file_system as u64
+    /// The minor number of its file system. The major one is 0.
+    fn minor(&self) -> u32 {
+        1 + self.file_system as u32
+    }
+
+    #[rustfmt::skip]
+    pub(super) fn tell_statfs(&self, machine: &Machine, address: u64) -> Answer {
+        const ST_VALID: u64 = 0x20;
+        let file_system = machine.overlay.file_system(self.file_system);
+        let magic = if file_system.is_in_memory { libc::TMPFS_MAGIC } else { libc::EXT4_SUPER_MAGIC };
+        let [all, free] = [file_system.bytes, file_system.free_bytes].map(|bytes| bytes.div_ceil(BLOCK));
+        let (flags, longest_name) = (ST_VALID | (libc::ST_RDONLY * u64::from(file_system.is_read_only)), 255);
+        machine.tell(address, &[
+            magic as u64, BLOCK, all, free, free, all, free, self.minor().into(), longest_name, BLOCK, flags, 0, 0, 0, 0,
+        ])
     }
 
     #[rustfmt::skip]
@@ -89,8 +103,8 @@ impl Status {
         let [user, group] = machine.owner().map(u64::from);
         let [[a, a_ns], [m, m_ns], [c, c_ns]] = self.split_times();
         machine.tell(address, &[
-            self.device_number(), self.inode, self.links, u64::from(self.mode) | user << 32, group,
-            self.device[0] << 8 | self.device[1], self.size, BLOCK, self.size.div_ceil(512),
+            libc::makedev(0, self.minor()), self.inode, self.links, u64::from(self.mode) | user << 32, group,
+            self.device[0] << 8 | self.device[1], self.size, BLOCK, self.blocks(),
             a, a_ns, m, m_ns, c, c_ns, 0, 0, 0,
         ])
     }
@@ -101,9 +115,9 @@ impl Status {
         let [[a, a_ns], [m, m_ns], [c, c_ns]] = self.split_times();
         let mut words = vec![
             u64::from(libc::STATX_BASIC_STATS) | BLOCK << 32, 0, self.links | user << 32,
-            group | u64::from(self.mode) << 32, self.inode, self.size, self.size.div_ceil(512), 0,
+            group | u64::from(self.mode) << 32, self.inode, self.size, self.blocks(), 0,
             a, a_ns, 0, 0, c, c_ns, m, m_ns,
-            self.device[0] | self.device[1] << 32, self.device_number() << 32,
+            self.device[0] | self.device[1] << 32, u64::from(self.minor()) << 32,
         ];
         words.resize(32, 0);
         machine.tell(address, &words)
@@ -155,9 +169,7 @@ impl Machine {
         };
         Ok(match &found.entry {
             Entry::Free => return fail(Errno::ENOENT),
-            Entry::Real(real) => self
-                .real_status(&real.metadata, real.is_own)
-                .at(self, &found.path),
+            Entry::Real(real) => self.real_status(&found.path, &real.metadata, real.is_own),
             Entry::Special(Special::Folder | Special::Descriptors(_)) => {
                 special(libc::S_IFDIR | 0o555)
             }
@@ -173,9 +185,12 @@ impl Machine {
     }
 
     /// A file of the machine keeps its time of modification: Python and Java check their caches by it.
-    fn real_status(&mut self, metadata: &Metadata, is_own: bool) -> Status {
+    fn real_status(&mut self, path: &Path, metadata: &Metadata, is_own: bool) -> Status {
         let status = if is_own {
-            let note = *self.overlay.0.ledger().note(metadata.ino());
+            let (note, space) = self.overlay.read_file(path, metadata.ino(), |ledger| {
+                let note = *ledger.note(metadata.ino());
+                (note, ledger.space.bytes_of(note.inode))
+            });
             let mode = match note.mode & libc::S_IFMT {
                 0 => metadata.mode() & libc::S_IFMT | note.mode,
                 _ => note.mode,
@@ -183,22 +198,32 @@ impl Machine {
             Status {
                 links: metadata.nlink(),
                 times: note.times,
+                space,
                 ..Status::plain(note.inode, mode)
             }
         } else {
-            let next = self.inodes.len() as u64 + 2;
-            let inode = *self
-                .inodes
-                .entry((metadata.dev(), metadata.ino()))
-                .or_insert(next);
+            let (place, next) = (self.overlay.place(path), self.inodes.len() as u64 + 2);
+            let inode = match place.sharer {
+                Some(_) => first_inode(&place.path),
+                None => *self
+                    .inodes
+                    .entry((metadata.dev(), metadata.ino()))
+                    .or_insert(next),
+            };
+            let of_folder =
+                || place.with_peers(|peers, _| peers.folder_times.get(&*place.path).copied())?;
+            let wall_ns = metadata
+                .is_file()
+                .then(|| modified_ns(metadata))
+                .or_else(of_folder);
             Status {
-                times: Times::all(if metadata.is_file() {
-                    modified_ns(metadata)
-                } else {
-                    0
-                }),
+                times: Times::all(wall_ns.unwrap_or(0)),
                 ..Status::plain(inode, metadata.mode())
             }
+        };
+        let status = Status {
+            file_system: self.overlay.0.ledger().file_system_of(path),
+            ..status
         };
         if metadata.is_dir() {
             Status {
@@ -219,7 +244,7 @@ impl Machine {
             Kind::File(open) => {
                 let (metadata, is_own) = (open.file.metadata()?, open.own.is_some());
                 let path = open.path.clone();
-                return Ok(self.real_status(&metadata, is_own).at(self, &path));
+                return Ok(self.real_status(&path, &metadata, is_own));
             }
             Kind::Folder { path, .. } => {
                 return self.status_of(&Found {
@@ -249,20 +274,18 @@ impl Machine {
         Ok(Status::plain(FIRST_OBJECT_INODE + id, mode))
     }
 
-    /// A `statfs`.
-    #[rustfmt::skip]
-    pub(super) fn file_system(&self) -> [u64; 15] {
-        let (all, free, longest_name) = (DISK_BYTES / BLOCK, self.overlay.0.ledger().free_bytes() / BLOCK, 255);
-        [libc::EXT4_SUPER_MAGIC as u64, BLOCK, all, free, free, all, free, 0, longest_name, BLOCK, 0, 0, 0, 0, 0]
-    }
-
-    /// Everything may be read and written, since writes go to the node's directory.
+    /// Everything may be read, and written unless its mount is read-only, since writes go to the node's directory.
     pub(super) fn access(&mut self, base: u64, address: u64, wanted: u64, flags: u64) -> Answer {
-        let mode = self.status_at(base, address, flags)?.mode;
-        if has(wanted, libc::X_OK) && mode & 0o111 == 0 {
-            fail(Errno::EACCES)
-        } else {
-            DONE
+        let status = self.status_at(base, address, flags)?;
+        let is_read_only = || self.overlay.file_system(status.file_system).is_read_only;
+        let is_stored = matches!(
+            status.mode & libc::S_IFMT,
+            libc::S_IFREG | libc::S_IFDIR | libc::S_IFLNK
+        );
+        match () {
+            () if has(wanted, libc::W_OK) && is_stored && is_read_only() => fail(Errno::EROFS),
+            () if has(wanted, libc::X_OK) && status.mode & 0o111 == 0 => fail(Errno::EACCES),
+            () => DONE,
         }
     }
 

@@ -14,8 +14,9 @@ use crate::linux::clocks::{Deadline, NEVER};
 use crate::linux::disk::{Disk, Scope, WHOLE, WRITE_BACK_INTERVAL};
 use crate::linux::failure::{Result, fail};
 use crate::linux::objects::{Device, Kind, ObjectId, Objects};
-use crate::linux::overlay::{OpenFile, Overlay};
+use crate::linux::overlay::OpenFile;
 use crate::linux::process::{Reason, all_threads};
+use crate::linux::view::View;
 use crate::linux::x86_64::PAGE_SIZE;
 
 /// The schedule of the kernel's own writes to the disk.
@@ -37,19 +38,30 @@ impl Default for Flusher {
 }
 
 /// Whether an open file has failed syncs to report, also those that were made through another one: see fsync(2).
-fn has_new_errors(objects: &mut Objects, overlay: &Overlay, id: ObjectId) -> bool {
+fn has_new_errors(objects: &mut Objects, overlay: &View, id: ObjectId) -> bool {
     let Ok(Kind::File(open)) = objects.get_mut(id).map(|it| &mut it.kind) else {
         return false;
     };
-    let errors = open
-        .own
-        .and_then(|it| overlay.0.ledger().on_disk(it, Disk::report_errors)?);
+    let errors = overlay.on_disk(open, Disk::report_errors).flatten();
     errors.is_some_and(|errors| std::mem::replace(&mut open.seen_errors, errors) != errors)
+}
+
+fn wait_for_sync(id: SyncId, file: Option<ObjectId>, result: u64) -> Answer {
+    Ok(Outcome::Block(
+        Reason::Sync { id, file, result },
+        Deadline::NEVER,
+    ))
 }
 
 impl Machine {
     pub(super) fn sync_all(&self) -> Answer {
-        self.sync(Path::new("/"), Scope::All, None, 0)
+        let mut last = None;
+        for directory in self.overlay.0.with_storage() {
+            if let Some(disk) = &mut directory.ledger().disk {
+                last = last.max(Some(disk.begin_sync(Path::new("/"), Scope::All)?));
+            }
+        }
+        last.map_or(DONE, |id| wait_for_sync(id, None, 0))
     }
 
     pub(super) fn sync_mapping(&mut self, address: u64, length: u64, flags: u64) -> Answer {
@@ -103,9 +115,7 @@ impl Machine {
             Kind::File(_) | Kind::Device(Device::Report(_)) => value(result),
             Kind::Folder { path, .. } => {
                 let own = self.overlay.find(path).filter(|it| it.is_own);
-                let inode = own.map_or(0, |it| {
-                    self.overlay.0.ledger().note(it.metadata.ino()).inode
-                });
+                let inode = own.map_or(0, |it| self.overlay.note(path, it.metadata.ino()).inode);
                 self.sync(path, Scope::Folder(inode), None, result)
             }
             _ => fail(Errno::EINVAL),
@@ -119,20 +129,16 @@ impl Machine {
         file: Option<ObjectId>,
         result: u64,
     ) -> Answer {
-        let inode = self.overlay.0.ledger().note(real_inode).inode;
+        let inode = self.overlay.note(path, real_inode).inode;
         self.sync(path, Scope::File(inode, bytes), file, result)
     }
 
     fn sync(&self, path: &Path, scope: Scope, file: Option<ObjectId>, result: u64) -> Answer {
-        let ledger = &mut *self.overlay.0.ledger();
-        let Some(disk) = ledger.disk_of(path) else {
-            return value(result);
-        };
-        let id = disk.begin_sync(path, scope)?;
-        Ok(Outcome::Block(
-            Reason::Sync { id, file, result },
-            Deadline::NEVER,
-        ))
+        let place = self.overlay.place(path);
+        match place.overlay.0.ledger().disk_of(&place.path) {
+            Some(disk) => wait_for_sync(disk.begin_sync(&place.path, scope)?, file, result),
+            None => value(result),
+        }
     }
 
     /// Lets the threads go on that wait for this sync or an earlier one.
@@ -165,18 +171,53 @@ impl Machine {
         }
     }
 
+    /// Does a round of write-back on the shared storage, unless another guest does these. Returns whether something is left.
+    fn write_back_shared(&self, has_run: bool) -> Result<bool> {
+        let Some((storage, sharer)) = self.overlay.0.sharing() else {
+            return Ok(false);
+        };
+        let ledger = &mut *storage.ledger();
+        let (Some(disk), Some(peers)) = (&mut ledger.disk, &mut ledger.mounts.peers) else {
+            return Ok(false);
+        };
+        if peers.flusher.is_some_and(|number| number != sharer.number) {
+            return Ok(false);
+        }
+        let has_more = disk.write_back(has_run)?;
+        peers.flusher = has_more.then_some(sharer.number);
+        Ok(has_more)
+    }
+
+    /// Whether the shared storage has changes for which no guest plans a write-back. This one then does.
+    fn takes_over_write_back(&self) -> bool {
+        let is_free = self.with_peers(|peers, _| peers.flusher.is_none());
+        let is_dirty = || {
+            let storage = self.overlay.0.shared_storage();
+            storage
+                .is_some_and(|storage| storage.ledger().disk.as_ref().is_some_and(Disk::is_dirty))
+        };
+        is_free == Some(true)
+            && is_dirty()
+            && self
+                .with_peers(|peers, number| peers.flusher = Some(number))
+                .is_some()
+    }
+
     /// Does a round of write-back if one is due, and plans the next one if the guest may have left something to write.
     pub(in crate::linux) fn write_back(&mut self) -> Result<()> {
         let (now, has_run) = (self.clocks.now, self.flusher.stops != self.stops);
-        if self.flusher.next > now && (self.flusher.next < NEVER || !has_run) {
+        let has_work = self.takes_over_write_back() || has_run;
+        if self.flusher.next > now && (self.flusher.next < NEVER || !has_work) {
             return Ok(());
         }
+        let is_due = self.flusher.next <= now;
+        let mut has_more = !is_due || self.write_back_shared(has_run)?;
         let Some(disk) = &mut self.overlay.0.ledger().disk else {
             return Ok(());
         };
-        let mut has_more = true;
-        if self.flusher.next <= now {
-            (has_more, self.flusher.stops) = (disk.write_back(has_run)?, self.stops);
+        if is_due {
+            has_more |= disk.write_back(has_run)?;
+            self.flusher.stops = self.stops;
         }
         self.flusher.next = if has_more {
             now + WRITE_BACK_INTERVAL

@@ -113,12 +113,12 @@ table! { |m, call|
         SYS_umask(Mode mask) => value(std::mem::replace(&mut m.process_mut().umask, mask as u32 & 0o777));
         SYS_truncate(Path path, Size size) => m.truncate(path, size);
         SYS_ftruncate(Fd fd, Size size) => m.expect(Change::Written(fd, IN_MODIFY)).resize_open(fd, size);
-        /// It reserves space, punches holes and zeroes ranges. Holes count towards the limit of a node's files.
+        /// It reserves space, punches holes and zeroes ranges. Reserved space counts towards the limit of a node's files.
         SYS_fallocate(Fd, Int, Size, Size) => m.allocate(call);
         SYS_chmod(Path path, Mode mode) => m.annotate(HERE, path, permit(mode));
         SYS_fchmod(Fd fd, Mode mode) => m.annotate(fd, 0, permit(mode));
         SYS_fchmodat(Fd base, Path path, Mode mode) => m.annotate(base, path, permit(mode));
-        /// Reads set the time of access as under `relatime`. The times of a directory do not follow its entries.
+        /// Reads set the time of access as under `relatime`. The times of a directory follow its entries only in a mount that nodes share.
         SYS_utimensat(Fd base, Path path, Ptr times, AT) => m.touch(base, path, times, 1);
         SYS_utimes(Path path, Ptr times) => m.touch(HERE, path, times, MICROSECOND);
         SYS_futimesat(Fd base, Path path, Ptr times) => m.touch(base, path, times, MICROSECOND);
@@ -141,8 +141,8 @@ table! { |m, call|
         SYS_fstat(Fd fd, Ptr to) => m.object_status(m.object_id(fd)?)?.tell_stat(m, to);
         SYS_newfstatat(Fd base, Path path, Ptr to, AT flags) => m.status_at(base, path, flags)?.tell_stat(m, to);
         SYS_statx(Fd base, Path path, AT flags, Ptr, Ptr to) => m.status_at(base, path, flags)?.tell_statx(m, to);
-        SYS_statfs(Path path, Ptr to) => m.status_at(HERE, path, 0).and_then(|_| m.tell(to, &m.file_system()));
-        SYS_fstatfs(Fd fd, Ptr to) => m.object_id(fd).and_then(|_| m.tell(to, &m.file_system()));
+        SYS_statfs(Path path, Ptr to) => m.status_at(HERE, path, 0)?.tell_statfs(m, to);
+        SYS_fstatfs(Fd fd, Ptr to) => m.object_status(m.object_id(fd)?)?.tell_statfs(m, to);
         SYS_access(Path path, ACCESS wanted) => m.access(HERE, path, wanted, 0);
         SYS_faccessat(Fd base, Path path, ACCESS wanted) => m.access(base, path, wanted, 0);
         SYS_faccessat2(Fd base, Path path, ACCESS wanted, AT flags) => m.access(base, path, wanted, flags);

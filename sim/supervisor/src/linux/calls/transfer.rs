@@ -222,12 +222,9 @@ impl Machine {
                     self.overlay.evict(open, &(offset..offset + most as u64))?;
                 }
                 if let Some(real_inode) = open.own.filter(|_| object.flags & libc::O_NOATIME == 0) {
-                    self.overlay
-                        .0
-                        .ledger()
-                        .note(real_inode)
-                        .times
-                        .access(self.clocks.wall());
+                    self.overlay.read_file(&open.path, real_inode, |ledger| {
+                        ledger.note(real_inode).times.access(self.clocks.wall());
+                    });
                 }
                 let length = open.file.read_at(&mut bytes, offset)?;
                 bytes.truncate(length);
@@ -387,11 +384,9 @@ impl Machine {
                 };
                 let end = offset.saturating_add(bytes.len() as u64);
                 let file = (open.path.as_path(), open.own.ok_or(Errno::EBADF)?);
-                let length =
-                    self.overlay
-                        .0
-                        .ledger()
-                        .write(file, offset..end, self.clocks.wall())?;
+                let length = self.overlay.change_file(file, |ledger, file| {
+                    ledger.write(file, offset..end, self.clocks.wall())
+                })?;
                 open.file.write_all_at(&bytes[..length as usize], offset)?;
                 if manner.offset.is_none() {
                     open.position = offset + length;
@@ -409,6 +404,12 @@ impl Machine {
     }
 
     pub(super) fn seek(&mut self, number: u64, offset: i64, whence: i32) -> Answer {
+        let data = match (&self.object(number)?.kind, whence) {
+            (Kind::File(open), libc::SEEK_DATA | libc::SEEK_HOLE) => {
+                self.overlay.next_data(open, offset as u64)
+            }
+            _ => 0..u64::MAX,
+        };
         let place = |position: u64, size: u64| -> Result<u64> {
             let target = match whence {
                 libc::SEEK_SET => Some(offset),
@@ -417,8 +418,10 @@ impl Machine {
                 libc::SEEK_DATA | libc::SEEK_HOLE if offset as u64 >= size => {
                     return fail(Errno::ENXIO);
                 }
-                libc::SEEK_DATA => Some(offset),
-                libc::SEEK_HOLE => Some(size as i64),
+                libc::SEEK_DATA if data.start >= size => return fail(Errno::ENXIO),
+                libc::SEEK_DATA => Some(data.start as i64),
+                libc::SEEK_HOLE if data.start > offset as u64 => Some(offset),
+                libc::SEEK_HOLE => Some(data.end.min(size) as i64),
                 _ => None,
             };
             target

@@ -1,10 +1,10 @@
-//! inotify. Only the guest changes the files that it sees, so the events follow from its own calls.
+//! inotify. The events follow from the guest's own calls, and in a shared storage from those of its neighbours.
 //!
 //! An instance is the reading end of a pipe. A watch stays with its path, and reading a file causes no event.
 
 use std::collections::BTreeMap;
 use std::os::unix::ffi::OsStrExt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use nix::errno::Errno;
 use nix::libc;
@@ -15,6 +15,7 @@ use crate::linux::Machine;
 use crate::linux::failure::{Result, fail};
 use crate::linux::lookup::Entry;
 use crate::linux::objects::{Kind, PipeId};
+use crate::linux::peers::Notice;
 
 /// The size of an `inotify_event` without its name.
 const HEADER: usize = 16;
@@ -28,6 +29,15 @@ pub(crate) struct Watches {
     last_number: i32,
     /// The paths that the present call changes if it succeeds, each with the event for the directory above it.
     expected: Vec<(PathBuf, u32)>,
+}
+
+impl Watches {
+    pub(crate) fn paths(&self) -> impl Iterator<Item = &Path> {
+        self.instances
+            .values()
+            .flat_map(BTreeMap::values)
+            .map(|(path, _)| &**path)
+    }
 }
 
 /// What a call does to files. A path is given as the descriptor of its base and its address.
@@ -108,9 +118,9 @@ impl Machine {
         Ok(if length > 0 { length as u64 } else { size })
     }
 
-    /// Notes what the present call is about to change. Nothing is looked up unless the guest watches something.
+    /// Notes what the present call is about to change. Nothing is looked up unless a guest watches something.
     pub(super) fn expect(&mut self, change: Change) -> &mut Self {
-        if !self.watches.instances.values().all(BTreeMap::is_empty) {
+        if self.neighbours.are_watching || self.watches.paths().next().is_some() {
             self.watches.expected = self.events_of(change).unwrap_or_default();
         }
         self
@@ -143,37 +153,50 @@ impl Machine {
         }
     }
 
-    /// Ends a call. If it has succeeded, tells the watchers of each expected path, and of the directory above it.
+    /// Ends a call. If it has succeeded, tells the watchers of each expected path.
     pub(super) fn announce(&mut self, has_succeeded: bool) {
         let changes = std::mem::take(&mut self.watches.expected);
         // The two halves of a rename share a number.
         let cookie = (self.stops as u32 | 1 << 31) * u32::from(changes.len() == 2);
         for (path, event) in changes.into_iter().filter(|_| has_succeeded) {
-            let name = path.file_name().unwrap_or_default().as_bytes();
-            let own_event = match event & libc::IN_ALL_EVENTS {
-                libc::IN_DELETE | libc::IN_MOVED_TO => libc::IN_DELETE_SELF,
-                libc::IN_MOVED_FROM => libc::IN_MOVE_SELF,
-                event => event & !libc::IN_CREATE,
-            };
-            let mut instances = std::mem::take(&mut self.watches.instances);
-            instances.retain(|pipe, _| self.objects.pipe(*pipe).readers > 0);
-            for (pipe, watches) in &mut instances {
-                watches.retain(|number, (watched, wanted)| {
-                    let (number, is_itself) = (*number as u32, *watched == path);
-                    if Some(&**watched) == path.parent() && *wanted & event != 0 {
-                        self.queue_event(*pipe, [number, event, cookie], name);
-                    } else if is_itself && *wanted & own_event != 0 {
-                        self.queue_event(*pipe, [number, own_event, 0], b"");
-                    }
-                    let ends = is_itself && own_event == libc::IN_DELETE_SELF;
-                    if ends {
-                        self.queue_event(*pipe, [number, libc::IN_IGNORED, 0], b"");
-                    }
-                    !ends
-                });
+            let place = self.overlay.place(&path);
+            if place.sharer.is_none() {
+                self.tell_watchers(&path, event, cookie);
+                continue;
             }
-            self.watches.instances = instances;
+            for path in self.overlay.paths_of_shared(&place.path) {
+                self.tell_watchers(&path, event, cookie);
+            }
+            self.post(&Notice::Event(place.path.into_owned(), event, cookie));
         }
+    }
+
+    /// Tells those of this guest that watch a path, or the directory above it.
+    pub(in crate::linux) fn tell_watchers(&mut self, path: &Path, event: u32, cookie: u32) {
+        let name = path.file_name().unwrap_or_default().as_bytes();
+        let own_event = match event & libc::IN_ALL_EVENTS {
+            libc::IN_DELETE | libc::IN_MOVED_TO => libc::IN_DELETE_SELF,
+            libc::IN_MOVED_FROM => libc::IN_MOVE_SELF,
+            event => event & !libc::IN_CREATE,
+        };
+        let mut instances = std::mem::take(&mut self.watches.instances);
+        instances.retain(|pipe, _| self.objects.pipe(*pipe).readers > 0);
+        for (pipe, watches) in &mut instances {
+            watches.retain(|number, (watched, wanted)| {
+                let (number, is_itself) = (*number as u32, *watched == path);
+                if Some(&**watched) == path.parent() && *wanted & event != 0 {
+                    self.queue_event(*pipe, [number, event, cookie], name);
+                } else if is_itself && *wanted & own_event != 0 {
+                    self.queue_event(*pipe, [number, own_event, 0], b"");
+                }
+                let ends = is_itself && own_event == libc::IN_DELETE_SELF;
+                if ends {
+                    self.queue_event(*pipe, [number, libc::IN_IGNORED, 0], b"");
+                }
+                !ends
+            });
+        }
+        self.watches.instances = instances;
     }
 
     fn queue_event(&mut self, pipe: PipeId, [number, event, cookie]: [u32; 3], name: &[u8]) {

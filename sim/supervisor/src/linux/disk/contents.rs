@@ -10,10 +10,11 @@ use std::sync::Arc;
 
 use nix::unistd::{Whence, lseek};
 
+use super::extents::Extents;
 use crate::linux::overlay::open_own;
 use crate::linux::random::Random;
 
-pub(super) const PAGE: u64 = 4096;
+pub(crate) const PAGE: u64 = 4096;
 /// What a disk writes whole or not at all.
 pub(crate) const SECTOR: usize = 512;
 
@@ -23,7 +24,7 @@ pub(super) const ZEROS: Page = [0; PAGE as usize];
 /// The bytes of a file, by the numbers of its pages. A missing page has zeros, as has all beyond the length.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Contents {
-    pub(super) length: u64,
+    pub(crate) length: u64,
     pub(super) pages: BTreeMap<u64, Arc<Page>>,
 }
 
@@ -38,7 +39,7 @@ pub(super) struct Update {
 pub(crate) const WHOLE: Range<u64> = 0..u64::MAX;
 
 /// The pages that hold these bytes.
-pub(super) fn pages_of(bytes: &Range<u64>) -> Range<u64> {
+pub(crate) fn pages_of(bytes: &Range<u64>) -> Range<u64> {
     bytes.start / PAGE..bytes.end.div_ceil(PAGE)
 }
 
@@ -86,6 +87,13 @@ impl Contents {
             }
         }
         self
+    }
+
+    /// The pages that it has.
+    pub(crate) fn extents(&self) -> Extents {
+        let mut extents = Extents::new();
+        (self.pages.keys()).for_each(|page| extents.insert(*page..page + 1));
+        extents
     }
 
     pub(crate) fn bytes(&self) -> u64 {

@@ -5,16 +5,42 @@ use std::ops::Range;
 
 /// Ranges of pages that do not touch: the end of each, by its start.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Extents(BTreeMap<u64, u64>);
+pub(crate) struct Extents(BTreeMap<u64, u64>);
 
 impl Extents {
+    pub(crate) const fn new() -> Self {
+        Self(BTreeMap::new())
+    }
+
+    /// How many pages have space.
+    pub(crate) fn pages(&self) -> u64 {
+        self.0.iter().map(|(start, end)| end - start).sum()
+    }
+
+    /// The first page from this one on that has space.
+    pub(crate) fn first_used(&self, page: u64) -> Option<u64> {
+        match self.first_hole(page) > page {
+            true => Some(page),
+            false => self.0.range(page..).next().map(|(start, _)| *start),
+        }
+    }
+
+    /// Those among these pages that have none.
+    pub(crate) fn holes(&self, mut pages: Range<u64>) -> impl Iterator<Item = Range<u64>> {
+        std::iter::from_fn(move || {
+            let start = Some(self.first_hole(pages.start)).filter(|start| *start < pages.end)?;
+            pages.start = self.first_used(start).unwrap_or(u64::MAX).min(pages.end);
+            Some(start..pages.start)
+        })
+    }
+
     /// The first page from this one on that has no space.
-    pub(super) fn first_hole(&self, page: u64) -> u64 {
+    pub(crate) fn first_hole(&self, page: u64) -> u64 {
         let before = self.0.range(..=page).next_back();
         before.map_or(page, |(_, end)| page.max(*end))
     }
 
-    pub(super) fn insert(&mut self, pages: Range<u64>) {
+    pub(crate) fn insert(&mut self, pages: Range<u64>) {
         if self.first_hole(pages.start) >= pages.end {
             return;
         }
@@ -28,7 +54,7 @@ impl Extents {
     }
 
     /// Takes pages away, and returns those that had space.
-    pub(super) fn remove(&mut self, pages: Range<u64>) -> Vec<Range<u64>> {
+    pub(crate) fn remove(&mut self, pages: Range<u64>) -> Vec<Range<u64>> {
         let mut removed = Vec::new();
         for (start, end) in
             Vec::from_iter(self.0.extract_if(..pages.end, |_, end| *end > pages.start))
@@ -62,6 +88,9 @@ mod tests {
                 let removed = extents.remove(range.clone()).into_iter().flatten();
                 assert!(removed.eq(pages.extract_if(range, |_| true)));
             }
+            let holes = extents.holes(start..40).flatten();
+            assert!(holes.eq((start..40).filter(|page| !pages.contains(page))));
+            assert_eq!(extents.pages(), pages.len() as u64);
             for page in 0..40 {
                 assert_eq!(
                     Some(extents.first_hole(page)),

@@ -39,16 +39,11 @@ pub(super) struct Inode {
 impl Inode {
     /// A file that has these contents, also on the disk.
     pub(super) fn new(cache: Arc<File>, mut durable: Contents) -> Self {
-        let mut allocated = Extents::default();
         durable.pages.retain(|_, page| **page != ZEROS);
-        durable
-            .pages
-            .keys()
-            .for_each(|page| allocated.insert(*page..page + 1));
         Self {
             settled_length: durable.length,
+            allocated: durable.extents(),
             durable,
-            allocated,
             cache,
             dirty: BTreeSet::new(),
             lost: BTreeSet::new(),

@@ -20,16 +20,18 @@ use std::sync::Arc;
 
 use nix::errno::Errno;
 
-use self::contents::{PAGE, Update, pages_of};
+use self::contents::Update;
 use self::inode::Inode;
 use self::journal::Journal;
 use super::failure::{Result, fail};
 use super::ledger::Note;
 use super::overlay::{Content, Overlay};
+use super::peers::Notice;
 use super::random::Random;
 use crate::{DiskAccess, DiskFault, FileEvent, SyncId};
 
-pub(crate) use contents::{Contents, SECTOR, WHOLE};
+pub(crate) use contents::{Contents, PAGE, SECTOR, WHOLE, pages_of};
+pub(crate) use extents::Extents;
 pub(crate) use journal::{NameChange, Named};
 pub(crate) use write_back::WRITE_BACK_INTERVAL;
 
@@ -41,6 +43,8 @@ pub(crate) struct Disk {
     /// The syncs that have begun, and are not on the disk. The guest may have been told otherwise.
     syncs: VecDeque<Sync>,
     last_sync: SyncId,
+    /// The node that runs, by its number among those that share the disk.
+    node: usize,
     /// The rounds of write-back for which changes of names have waited.
     names_age: u32,
     pub(crate) is_ext4: bool,
@@ -56,6 +60,8 @@ pub(crate) struct Disk {
 #[derive(Clone, Debug)]
 struct Sync {
     id: SyncId,
+    /// The node that has begun it.
+    node: usize,
     updates: Vec<(u64, Update)>,
     /// The number of changes of names that it needs on the disk.
     names: u64,
@@ -103,6 +109,17 @@ impl Disk {
             .try_for_each(|inode| self.evict(inode, &WHOLE))
     }
 
+    /// Begins the step of a node that shares this disk. Its next syncs, here and on its own disk, get higher numbers than all so far.
+    pub(super) fn lend(&mut self, node: usize, own: &mut Self) {
+        let last_sync = self.last_sync.max(own.last_sync);
+        (self.node, self.last_sync, own.last_sync) = (node, last_sync, last_sync);
+    }
+
+    /// The real file of an inode.
+    pub(super) fn cache(&self, inode: u64) -> Option<Arc<File>> {
+        self.inodes.get(&inode).map(|inode| inode.cache.clone())
+    }
+
     pub(super) fn set_fault(&mut self, fault: Option<DiskFault>) {
         if std::mem::replace(&mut self.fault, fault) != fault {
             self.spare_pages = self.random.below(2);
@@ -144,11 +161,14 @@ impl Disk {
         self.journal.record(change);
     }
 
-    pub(super) fn add_file(&mut self, inode: u64, cache: File) -> io::Result<()> {
-        let contents = Contents::of(&cache)?;
+    pub(super) fn add_file(&mut self, inode: u64, cache: File, contents: Contents) {
         self.inodes
             .insert(inode, Inode::new(cache.into(), contents));
-        Ok(())
+    }
+
+    /// Takes over a name that the machine has, and that is therefore on the disk.
+    pub(super) fn adopt_name(&mut self, path: &Path, named: Named, note: Note) {
+        self.journal.names.insert(path.to_owned(), (named, note));
     }
 
     /// Each file by its inode number, with its real file and what the disk holds of it.
@@ -242,6 +262,7 @@ impl Disk {
         self.last_sync += 1;
         self.syncs.push_back(Sync {
             id: self.last_sync,
+            node: self.node,
             updates,
             names,
             needed_from: u64::MAX,
@@ -262,16 +283,21 @@ impl Disk {
         }
     }
 
-    /// Puts only a part of these syncs on the disk. Their changes of names wait for a later sync.
-    pub(crate) fn fail(&mut self, last: SyncId, seed: u64) {
-        let random = &mut Random::keyed(seed, "failed sync");
-        for sync in self.syncs.iter_mut().take_while(|it| it.id <= last) {
-            sync.names = 0;
-            for (inode, update) in &mut sync.updates {
-                (self.inodes.entry(*inode)).and_modify(|it| it.fail(update, random));
+    /// Ends the syncs of a node up to this one, and with them the earlier ones of others. With the seed of a failure only a part of its own
+    /// reaches the disk, and their changes of names wait for a later sync.
+    pub(crate) fn end_syncs(&mut self, (node, last): (usize, SyncId), failure: Option<u64>) {
+        let mut random = failure.map(|seed| Random::keyed(seed, "failed sync"));
+        let (ended, mut own) = (self.syncs.iter_mut().take_while(|sync| sync.id <= last), 0);
+        for sync in ended.filter(|sync| sync.node == node) {
+            own = sync.id;
+            if let Some(random) = &mut random {
+                sync.names = 0;
+                for (inode, update) in &mut sync.updates {
+                    (self.inodes.entry(*inode)).and_modify(|it| it.fail(update, random));
+                }
             }
         }
-        self.persist(last);
+        self.persist(own);
     }
 
     /// Puts all changes of names on the disk at once, with these files of the machine as removed.
@@ -312,6 +338,13 @@ impl Overlay {
             .then(|| disk.before_loss())
             .transpose()?;
         disk.cut_power(seed)?;
+        if let Some(peers) = &mut self.0.ledger().mounts.peers {
+            let inodes = disk.inodes.iter_mut();
+            for (_, inode) in inodes.filter(|(number, _)| !peers.volatile.contains(number)) {
+                inode.durable = Contents::of(&inode.cache)?;
+            }
+            peers.post(None, &Notice::Renewal);
+        }
         seen.map(|it| disk.tell_losses(&it)).transpose()?;
         let before = self.0.ledger().clone();
         self.0.wipe()?;
@@ -329,7 +362,7 @@ impl Overlay {
                 Named::File => Content::File(Vec::new()),
                 Named::Link(target) => Content::Link(target.clone()),
             };
-            let (real_inode, mut size) = (self.put(path, &content)?, 0);
+            let (real_inode, mut size, mut extents) = (self.put(path, &content)?, 0, None);
             if let Some(mut inode) = old.remove(&note.inode) {
                 let cache = self.open_real(path)?;
                 inode.durable.write_to(&cache)?;
@@ -339,10 +372,13 @@ impl Overlay {
                 for pages in inode.allocated.remove(0..size.div_ceil(PAGE)) {
                     new.allocated.insert(pages);
                 }
+                extents = Some(new.allocated.clone());
                 disk.inodes.insert(note.inode, new);
             }
             let note = notes.get(&note.inode).unwrap_or(note);
-            self.0.ledger().adopt(real_inode, *note, size);
+            self.0
+                .ledger()
+                .adopt((path, real_inode), Note { size, ..*note }, extents);
         }
         self.0.ledger().disk = Some(disk);
         self.empty_memory()

@@ -7,6 +7,7 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use nix::fcntl::{FallocateFlags, FcntlArg, OFlag, fallocate, fcntl, open};
 use nix::libc;
+use nix::sys::inotify::{AddWatchFlags, InitFlags, Inotify};
 use nix::sys::sendfile::sendfile;
 use nix::sys::stat::{Mode, umask};
 use nix::unistd::{self, Whence};
@@ -151,6 +152,8 @@ impl Script {
                 let whence = match whence {
                     "set" => Whence::SeekSet,
                     "end" => Whence::SeekEnd,
+                    "data" => Whence::SeekData,
+                    "hole" => Whence::SeekHole,
                     _ => Whence::SeekCur,
                 };
                 Ok(unistd::lseek(self.get(name)?, offset.parse()?, whence)?.to_string())
@@ -164,12 +167,32 @@ impl Script {
                 done(fallocate(file, mode, at.parse()?, length.parse()?))
             }
             ["fstat", name] => Ok(status(&self.get(name)?.metadata()?)),
+            ["blocks", name] => Ok(self.get(name)?.metadata()?.blocks().to_string()),
             ["fsync", name] => done(self.get(name)?.sync_all()),
             ["fdatasync", name] => done(self.get(name)?.sync_data()),
             ["sendfile", to, from, count, ref at @ ..] => {
                 let mut at = at.first().map(|it| it.parse()).transpose()?;
                 let sent = sendfile(self.get(to)?, self.get(from)?, at.as_mut(), count.parse()?)?;
                 Ok(format!("{sent} {at:?}"))
+            }
+            _ => self.watch_call(words),
+        }
+    }
+
+    fn watch_call(&mut self, words: &[&str]) -> Result {
+        match *words {
+            ["watch", name, path] => {
+                let instance = Inotify::init(InitFlags::IN_NONBLOCK | InitFlags::IN_CLOEXEC)?;
+                let changes =
+                    libc::IN_CREATE | libc::IN_DELETE | libc::IN_MOVE | libc::IN_CLOSE_WRITE;
+                instance.add_watch(path, AddWatchFlags::from_bits_retain(changes))?;
+                self.watches.insert(name.to_owned(), instance);
+                Ok("ok".to_owned())
+            }
+            ["events", name] => {
+                let events = self.watches.get(name).ok_or("no watch")?.read_events()?;
+                let shown = events.iter().map(|event| (event.mask.bits(), &event.name));
+                Ok(format!("{:x?}", Vec::from_iter(shown)))
             }
             _ => self.lock_call(words),
         }

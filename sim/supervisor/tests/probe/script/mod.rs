@@ -14,6 +14,7 @@ use std::process::{Child, Command, Stdio};
 
 use nix::errno::Errno;
 use nix::sys::epoll::Epoll;
+use nix::sys::inotify::Inotify;
 
 type Result<T = String> = std::result::Result<T, Box<dyn Error>>;
 
@@ -22,6 +23,7 @@ struct Script {
     descriptors: BTreeMap<String, File>,
     /// An edge-triggered instance for each descriptor that has been asked for its edges.
     epolls: BTreeMap<String, Epoll>,
+    watches: BTreeMap<String, Inotify>,
     child: Option<Child>,
 }
 

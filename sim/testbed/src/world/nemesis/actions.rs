@@ -204,7 +204,12 @@ impl Environment<'_> {
                 let both = [clog(slots(), None), clog(None, slots())];
                 self.set_rules(nodes, part, both, begin);
             }
-            Down(how) => each.for_each(|slot| self.toggle_down(nodes, slot, how, begin)),
+            Down(how) => {
+                each.for_each(|slot| self.toggle_down(nodes, slot, how, begin));
+                if begin && how == CrashKind::PowerLoss {
+                    self.cut_shared_power(targets);
+                }
+            }
             CrashTrigger(_) => {
                 each.for_each(|slot| self.toggle_down(nodes, slot, CrashKind::Crash, begin))
             }

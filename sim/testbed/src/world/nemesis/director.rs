@@ -6,9 +6,10 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use netsplit::hash::mix;
-use netsplit::{Span, Time, counterexample};
+use netsplit::{MachineEvent, NodeId, Span, Time, counterexample};
 
 use super::ScheduledFault;
+pub use super::shared_disks::DiskSharers;
 use super::starts::Start;
 use crate::faults::FaultSpec;
 use crate::name::Name;
@@ -37,6 +38,10 @@ pub enum Order {
     Recover,
     /// The time for the recovery begins anew, since something of the test itself still runs.
     Postpone,
+    /// These nodes share a disk.
+    ShareDisk(DiskSharers),
+    /// This node is told that something has happened on such a disk.
+    Wake(NodeId),
     /// The run ends with an unknown verdict, since the test has made this mistake.
     GiveUp(String),
     /// The run ends.
@@ -84,6 +89,10 @@ impl Environment<'_> {
                 Order::Strike(key, spec) => {
                     self.schedule.ordered_keys.push(key);
                     self.strike_now(nodes, &spec);
+                }
+                Order::ShareDisk(sharers) => self.share_disk(sharers),
+                Order::Wake(node) => {
+                    nodes.notify(self, self.node_index.slot(node), MachineEvent::SharedDisk)
                 }
                 Order::Postpone => self.postpone_deadline(nodes),
                 Order::GiveUp(mistake) => (self.mistake, self.over) = (Some(mistake), true),

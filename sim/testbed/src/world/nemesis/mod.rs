@@ -18,6 +18,7 @@ pub(super) mod log_terms;
 mod operations;
 mod record;
 pub mod recovery;
+mod shared_disks;
 mod starts;
 pub(super) mod watch;
 
@@ -57,6 +58,7 @@ pub(crate) struct FaultSchedule {
     pub(crate) over: bool,
     /// No fault begins before this time.
     calm_until: Time,
+    shared_disks: Vec<director::DiskSharers>,
     /// Whether the faults end with the fault phase.
     pub(crate) heals: bool,
     /// The key of each fault that a test has ordered.
@@ -170,6 +172,7 @@ impl FaultSchedule {
             records: Vec::new(),
             over: false,
             calm_until: Time::ZERO,
+            shared_disks: Vec::new(),
             heals: true,
             ordered_keys: Vec::new(),
             ended: Time::NEVER,
@@ -439,6 +442,7 @@ impl Environment<'_> {
             return;
         }
         if on {
+            self.spread_over_disks(fault, part);
             let count = self.affected_events(fault, part);
             self.schedule.faults[fault].parts[part].before = count.unwrap_or(0);
         } else {

@@ -142,7 +142,9 @@ impl Machine {
                     Entry::Real(real) if real.is_own => real,
                     _ => return fail(Errno::ENOENT),
                 };
-                let inode = self.overlay.0.ledger().note(real.metadata.ino()).inode;
+                let inode = self.overlay.note(&found.path, real.metadata.ino()).inode;
+                self.overlay
+                    .use_endpoint((&found.path, inode), "Unix socket", false);
                 Ok(Address::Unix(name, inode))
             }
             address => Ok(address.as_destination()),
@@ -167,6 +169,8 @@ impl Machine {
                 let inode = self
                     .overlay
                     .create(path, &empty, mode, self.clocks.wall())?;
+                self.overlay
+                    .use_endpoint((path, inode), "Unix socket", true);
                 Address::Unix(name, inode)
             }
             address => address,
