@@ -314,8 +314,8 @@ fn copies_share_a_storage_with_each_other_and_not_with_the_originals() {
 #[test]
 fn socket_and_named_pipe_of_another_node_are_reported() {
     let mut pair = Pair::new();
-    pair.check("socket l unix; bind l s; listen l; socket c unix; connect c s; mkfifo p; open r p r nonblock");
-    pair.check("child socket c unix; child connect c s => ECONNREFUSED; child open w p rw");
+    pair.check("socket l stream; bind l s; listen l; socket c stream; connect c s; mkfifo p; open r p r nonblock");
+    pair.check("child socket c stream; child connect c s => ECONNREFUSED; child open w p rw");
     let unshared =
         |node: usize| Vec::from_iter(pair.guests[node].as_ref().unwrap().report().unshared);
     assert_eq!(unshared(0), [""; 0]);
