@@ -25,6 +25,11 @@ const LEAST_LATENCY: SpanRange = SpanRange::new(Span::micros(100), Span::micros(
 
 const NOT_REPEATABLE: &str = "a thread ran for long without a system call and was interrupted in real time, so this seed may not repeat";
 
+/// What follows the news that a server has reached the limit on memory.
+pub(crate) const MORE_MEMORY: &str = ". Raise it with `memory` in its class, as in memory = \"4GiB\", or with `mem_limit` in a compose file";
+
+const MORE_DISK: &str = ". Raise it with `disk` in its class, as in disk = \"8GiB\", or with `storage_opt.size` in a compose file";
+
 /// Violations by a program that has ended, and by one that has not done its work. Both modes use these names.
 const ENDS: [&str; 2] = [KEEPS_RUNNING, NO_ENDLESS_LOOP];
 const STALLS: [&str; 4] = [ANSWERS_INIT, RECOVERS, OPERATIONS_SUCCEED, "availability"];
@@ -101,8 +106,12 @@ impl Reports {
     fn excuse(&self, run: &Run) -> Option<String> {
         if !self.exceeded_limits.is_empty() {
             let limits = joined(&self.exceeded_limits, " and ");
+            let hints = [("of memory", MORE_MEMORY), ("of files", MORE_DISK)].into_iter();
+            let hint = String::from_iter(
+                hints.filter_map(|(limit, hint)| limits.contains(limit).then_some(hint)),
+            );
             return Some(format!(
-                "a node has reached the supervisor's limit of {limits}"
+                "a node has reached the supervisor's limit of {limits}{hint}"
             ));
         }
         let mut lacks = BTreeSet::new();

@@ -154,7 +154,7 @@ impl Description {
         Ok(installation)
     }
 
-    /// What the files of a server may take before the supervisor gives up. The sizes of a container's file systems come on top.
+    /// What the files of a server may take before the supervisor gives up. By default it has room for each file system with a size.
     pub(crate) fn disk_bytes(&self, id: NodeId) -> u64 {
         let containers = self.servers[&id]
             .iter()
@@ -162,7 +162,8 @@ impl Description {
         let declared = containers
             .map(|container| container.files.declared_bytes())
             .max();
-        DISK_BYTES.saturating_add(declared.unwrap_or(0))
+        let usual = DISK_BYTES.saturating_add(declared.unwrap_or(0));
+        self.class(id).disk.0.unwrap_or(usual)
     }
 
     /// The container of a server; none if its image is missing, and the scenario is to be skipped as `skip` says.

@@ -23,7 +23,7 @@ use super::neighbours::Neighbours;
 use super::net::{SERVER_USER, system_files};
 use super::objects::{Device, Kind, Objects, STDIN};
 use super::pace::Processor;
-use super::process::{Exit, INIT, Id, Pending, Process, Thread, Zombie, all_threads, first_id};
+use super::process::{Exit, INIT, Id, Pending, Process, Thread, Zombie, all_threads, first_ids};
 use super::random::{Digest, Random};
 use super::refusals::Refusals;
 use super::schedule::Scheduler;
@@ -184,9 +184,9 @@ impl Machine {
         directory: &Directory,
         seed: u64,
     ) -> Result<Self, StartError> {
-        let (is_go, first_id) = (
+        let (is_go, [first_id, next_id]) = (
             matches!(executable.language, Language::Go(_)),
-            first_id(start.life, seed),
+            first_ids(start, executable.owner.is_some(), seed),
         );
         let owner = match start.network {
             Some(_) => [SERVER_USER; 2],
@@ -206,7 +206,7 @@ impl Machine {
             processes: vec![process],
             zombies: Vec::new(),
             current: (0, 0),
-            next_id: first_id + 1,
+            next_id,
             first_id,
             commands: BTreeMap::new(),
             crashes: Vec::new(),
@@ -246,6 +246,9 @@ impl Machine {
         machine.neighbours.exist = directory.sharing().is_some();
         machine.lead_to(executable);
         machine.open_stdio()?;
+        if start.has_terminal {
+            machine.attach_console();
+        }
         machine.enter(invocation)?;
         Ok(machine)
     }
@@ -468,7 +471,7 @@ impl Machine {
 
     pub(crate) fn signal(&mut self, number: i32) {
         if let Some(first) = self.processes.first_mut() {
-            first.send(Pending::new(number, libc::SI_USER, INIT, 0));
+            first.send(Pending::new(number, libc::SI_USER, first.parent, 0));
         }
     }
 

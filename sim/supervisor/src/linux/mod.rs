@@ -2,6 +2,8 @@
 
 mod affinity;
 mod calls;
+mod cgroup;
+mod clock_loops;
 mod clocks;
 mod disk;
 mod elf;
@@ -38,6 +40,7 @@ mod shortage;
 mod space;
 mod stdio;
 mod templates;
+mod terminal;
 mod tracee;
 mod view;
 mod visits;

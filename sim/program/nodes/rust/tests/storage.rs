@@ -3,6 +3,7 @@
 use std::process::Command;
 
 use libtest_mimic::Trial;
+use serde_json::Value;
 
 use crate::folder::Folder;
 
@@ -86,8 +87,19 @@ fn lock_keeps_replicas_apart_and_a_sweep_agrees_with_a_replay() {
         folder.put("short.toml", "mode = 'system'\nduration = '1s'\noptions = { compose = 'compose.yaml', survives = ['pause'], recovery = '5s' }\n");
         folder
     };
-    let sweep = "sweep short.toml --seeds 0..6 --jobs 1";
-    workers("flock /d").expect(&format!("{sweep} --check-determinism"), 0, &[]);
+    let (sweep, folder) = (
+        "sweep short.toml --seeds 0..6 --jobs 1",
+        workers("flock /d"),
+    );
+    folder.expect(&format!("{sweep} --json results"), 0, &[]);
+    let results = folder.read("results");
+    let last: Value = serde_json::from_str(results.lines().last().expect("a line")).expect("JSON");
+    let digest = last["digest"].as_str().expect("a digest");
+    folder.expect(
+        &format!("replay results --seed {}", last["seed"]),
+        0,
+        &[digest],
+    );
     workers("").expect(sweep, 1, &["commands_succeed"]);
 }
 
@@ -97,7 +109,7 @@ fn power_loss_of_one_sharer_convicts_another_that_does_not_sync() {
         let compose = format!(
             "services:
   store: {{image: ./root, command: server serve {flag}, working_dir: /data, volumes: ['data:/data']}}
-  backup: {{image: ./root/., command: sh -c 'while sleep 0.1; do cat /data/log > /dev/null; done', volumes: ['data:/data:ro']}}"
+  backup: {{image: ./root, command: sh -c 'while sleep 0.1; do cat /data/log > /dev/null; done', volumes: ['data:/data:ro']}}"
         );
         let fault = format!("fault = [{{ at = '1s', for = '100ms', {fault} = 'backup' }}]\n");
         folder

@@ -1,17 +1,18 @@
-//! What a guest learns of its machine: one processor, 4 GiB of memory, its own name, and entropy from the seed.
+//! What a guest learns of its machine: one processor, its memory, its own name, and entropy from the seed.
 
 use std::iter::repeat;
 
 use nix::errno::Errno;
 use nix::libc;
 
+use super::status::HERE;
 use super::time::{MICROSECOND, time_bytes};
 use super::{Answer, DONE, LONGEST_TRANSFER, Request, value};
 use crate::linux::Machine;
+use crate::linux::cgroup;
 use crate::linux::clocks::SECOND;
 use crate::linux::failure::fail;
 use crate::linux::ids::UNCHANGED;
-use crate::linux::kernel_files::MEMORY_BYTES;
 use crate::linux::launch::STACK_BYTES;
 use crate::linux::tracee::bytes_of;
 
@@ -36,8 +37,8 @@ impl Machine {
 
     #[rustfmt::skip]
     pub(super) fn tell_statistics(&self, address: u64) -> Answer {
-        let (uptime, processes, unit) = (self.clocks.now / SECOND, 1, 1);
-        self.tell(address, &[uptime, 0, 0, 0, MEMORY_BYTES, MEMORY_BYTES / 2, 0, 0, 0, 0, processes, 0, 0, unit])
+        let (uptime, memory, processes, unit) = (self.clocks.now / SECOND, self.total_memory_bytes(), 1, 1);
+        self.tell(address, &[uptime, 0, 0, 0, memory, memory / 2, 0, 0, 0, 0, processes, 0, 0, unit])
     }
 
     pub(super) fn tell_usage(&self, who: i32, address: u64) -> Answer {
@@ -51,6 +52,18 @@ impl Machine {
         );
         bytes.resize(USAGE_SIZE, 0);
         self.tracee().write(address, &bytes).and(DONE)
+    }
+
+    /// Corrects the type in a `statfs` of the control group. Java and .NET learn its version from that.
+    pub(super) fn mark_cgroup(&self, path: u64, address: u64) -> Answer {
+        match self
+            .look_up(HERE, path, true)?
+            .path
+            .starts_with(cgroup::FOLDER)
+        {
+            true => self.tell(address, &[libc::CGROUP2_SUPER_MAGIC as u64]),
+            false => DONE,
+        }
     }
 
     pub(super) fn control_process(&mut self, option: i32, argument: u64) -> Answer {
