@@ -19,9 +19,7 @@ impl Source {
     pub fn of_compose_file(path: &std::path::Path) -> Option<Source> {
         let extension = path.extension()?.to_ascii_lowercase();
         let name = quoted(&path.file_name()?.to_string_lossy());
-        let text = format!(
-            "mode = \"system\"\nseeds = \"0..1\"\nduration = \"10s\"\n\n[options]\ncompose = {name}\n"
-        );
+        let text = format!("mode = \"system\"\nseeds = \"0..1\"\n\n[options]\ncompose = {name}\n");
         (extension == "yaml" || extension == "yml")
             .then(|| Source::new(path.display().to_string(), text))
     }

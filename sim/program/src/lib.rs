@@ -38,6 +38,7 @@ mod maelstrom;
 mod named_files;
 mod output;
 mod pace;
+mod suite;
 mod supervised;
 mod system;
 mod templates;

@@ -22,8 +22,8 @@ use crate::seeds::Seeds;
 
 /// The violation of a history that guests have recorded.
 const HISTORY: &str = "history";
-/// The violations by assertions and test commands, which are listed by their own names.
-const OF_GUESTS: [&str; 2] = ["assertion", "commands_succeed"];
+/// The violations by assertions, test commands and tests, which are listed by their own names.
+const OF_GUESTS: [&str; 3] = ["assertion", "commands_succeed", "tests_pass"];
 /// Before the disks are erased, operations that only add data are so many times as frequent, so that there is something to lose.
 const MORE_WRITES: i64 = 4;
 
@@ -97,9 +97,18 @@ impl Controls {
         if runs.iter().any(|(_, run)| relies_on_guests(setup, run)) && !runs.iter().any(has_noticed)
         {
             let all = Vec::from_iter(runs.iter().map(|(control, _)| control.to_string()));
+            let is_suite = runs
+                .iter()
+                .any(|(_, run)| run.tested.of_mode.has(ClaimKind::Test));
+            let (checks, example) = match is_suite {
+                true => ("tests", "a test"),
+                false => (
+                    "test commands and assertions",
+                    "an `eventually_` command on a service of its own",
+                ),
+            };
             lacks.push(format!(
-                "your test commands and assertions did not notice that {}. Add one that fails then, such as an `eventually_` command on \
-                 a service of its own that reads what was written",
+                "your {checks} did not notice that {}. Add one that fails then, such as {example} that reads what was written",
                 all.join(", nor that ")
             ));
         }
@@ -157,6 +166,7 @@ fn missed_guarantees(setup: &Setup, control: NegativeControl, run: &Run) -> Vec<
 fn relies_on_guests(setup: &Setup, run: &Run) -> bool {
     let (own, properties) = (&run.tested.of_mode, &run.tested.properties);
     own.has(ClaimKind::Command)
+        || own.has(ClaimKind::Test)
         || setup.workload.clients == 0 && (own.has(ClaimKind::History) || properties.can_fail())
 }
 

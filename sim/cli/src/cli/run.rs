@@ -249,6 +249,9 @@ impl Testbed<'_> {
         for program in programs {
             live.bar.suspend(|| print(&format!("starts {program}\n")));
         }
+        for note in scenarios.iter().flat_map(|it| &it.setup().notes) {
+            live.bar.suspend(|| print(&format!("{note}\n")));
+        }
         live.show(verdict::Rows::head);
         let shared = Mutex::new(Made::default());
         let work = || {

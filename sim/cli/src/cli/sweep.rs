@@ -2,6 +2,7 @@
 
 mod fix;
 mod results_file;
+mod suite;
 
 use std::io::{self, IsTerminal};
 use std::ops::{ControlFlow, Range};
@@ -21,6 +22,7 @@ use netsplit_testbed::world::runtime::Backend;
 
 use self::fix::EarlierSweep;
 use self::results_file::{Earlier, ResumedSeeds, earlier, this_build, write_line};
+use self::suite::SuiteArgs;
 use super::determinism;
 use super::exit_code::{SUCCESS, UNKNOWN, VIOLATION};
 use super::summary::SweepSummary;
@@ -61,6 +63,8 @@ pub(super) struct SweepArgs {
     /// links that need another value are left out. An option with a known weakness can make seeds fail.
     #[arg(long = "option", value_name = "KEY=VALUE")]
     options: Vec<String>,
+    #[command(flatten)]
+    suite: SuiteArgs,
     #[command(flatten)]
     black_box: BlackBoxArgs,
     /// End with exit code 2 if any kind of generated fault never had an effect, also one that `survives` does not list.
@@ -223,6 +227,7 @@ impl Testbed<'_> {
         )?;
         let (mode, mut options) = self.swept(&args.mode)?;
         options.extend_from_slice(&args.options);
+        options.extend(args.suite.options());
 
         let options = &parse_options(&options).map_err(|why| miette::miette!("--option: {why}"))?;
         let bug = args.bug.as_deref();
@@ -237,7 +242,10 @@ impl Testbed<'_> {
         }
         if !options.is_empty() || mode.sweeps_files() {
             // A wrong option is refused before the file of --json is replaced.
-            generator.read(0)?;
+            if let Some(obstacle) = suite::introduce(generator.read(0)?.setup()) {
+                args.write_junit((UNKNOWN, &obstacle, 0.0), &[], write)?;
+                return Ok(UNKNOWN);
+            }
         }
         for setting in mode.left_out(generator.overrides) {
             eprintln!("warning: {setting}");

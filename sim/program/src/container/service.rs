@@ -40,6 +40,8 @@ pub(crate) struct Service {
     pub(crate) restart: Restart,
     pub(crate) stop_signal: Option<u8>,
     pub(crate) replicas: u32,
+    /// Whether it is a container in which the test suite runs.
+    pub(crate) is_suite: bool,
     /// It runs only if one of these is active, or if it has none.
     pub(crate) profiles: Vec<String>,
     /// The most bytes of memory that it may use.

@@ -11,11 +11,11 @@ use super::selection::{Selection, Test, choose};
 /// The most parallel drivers that run at once.
 const MOST_PARALLEL: usize = 3;
 /// The time between two starts of drivers is at most that of one of these, by the seed.
-const LONGEST_GAPS: [Span; 3] = [Span::millis(500), Span::secs(1), Span::secs(2)];
+pub(crate) const LONGEST_GAPS: [Span; 3] = [Span::millis(500), Span::secs(1), Span::secs(2)];
 /// The start and each command get so many times the `recovery`. By default that is five minutes, for which Antithesis waits for a setup.
 pub(crate) const PATIENCE: u64 = 5;
 /// After faults a command may take so many times as long as without them.
-const SLOWDOWN: u64 = 4;
+pub(crate) const SLOWDOWN: u64 = 4;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Stage {

@@ -4,6 +4,7 @@ use std::cell::RefCell;
 use std::hash::Hash;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddrV4};
+use std::path::PathBuf;
 use std::rc::Rc;
 
 use netsplit_supervisor::{
@@ -159,6 +160,21 @@ impl Node {
             // They are none of the guest's.
             real.directory.take_accesses();
             spoiling(real, result)
+        })
+    }
+
+    /// The texts of those of these files that its guests have written.
+    pub(super) fn read_files(&self, paths: Vec<PathBuf>) -> Vec<String> {
+        self.call(paths, |real, paths| {
+            let read = |path: &PathBuf| {
+                let real = real
+                    .directory
+                    .path()
+                    .ok()?
+                    .join(path.strip_prefix("/").ok()?);
+                Some(String::from_utf8_lossy(&std::fs::read(real).ok()?).into_owned())
+            };
+            paths.iter().filter_map(read).collect()
         })
     }
 

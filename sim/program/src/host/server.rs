@@ -5,6 +5,7 @@ mod crashes;
 mod exit;
 mod harness;
 mod operations;
+mod suite;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -21,6 +22,7 @@ use netsplit_testbed::random::{Key, Purpose, Stream};
 use self::crashes::Symptoms;
 use self::exit::backoff;
 use self::harness::{POLL_INTERVAL, RunningTest};
+use self::suite::SuiteOutput;
 use super::hosted::{Hosted, clock};
 use super::links::{Links, Owner};
 use super::sockets;
@@ -71,6 +73,9 @@ pub(crate) struct Server {
     tests: BTreeMap<CommandId, RunningTest>,
     health_check: Option<CommandId>,
     failed_health_checks: u64,
+    suite_output: SuiteOutput,
+    /// Whether its guest has missed a step, since it had to stand still.
+    was_held: bool,
     /// Whether it has listened in this life.
     has_listened: bool,
     /// Whether its disk has refused a write or a sync in this life.
@@ -86,7 +91,7 @@ impl Server {
 
     /// What keeps the test commands from their end, if anything does.
     pub(crate) fn unfinished_tests(&self) -> Option<String> {
-        self.shared.borrow().composer.as_ref()?.unfinished()
+        self.shared.borrow().unfinished_tests()
     }
 
     pub(crate) fn is_starting(&self) -> bool {
@@ -138,8 +143,12 @@ impl Server {
             ));
         }
         if is_server {
-            out.note(STARTS);
-            self.await_health(out);
+            if self.is_suite() {
+                self.phase = Phase::Ready;
+            } else {
+                out.note(STARTS);
+                self.await_health(out);
+            }
             if let Some(version) = &self.installation.version {
                 trace_note(format_args!("has the version {}", printable(version, 200)));
             }
@@ -212,6 +221,7 @@ impl Server {
                 let Some((guest, (_, arrival))) = guest.zip(arrival) else {
                     return is_admitted;
                 };
+                self.note_arrival(run, &arrival);
                 guest.deliver(arrival, clock(now));
             }
         }
@@ -227,6 +237,7 @@ impl Server {
             storage.follow(*out.host());
         }
         let mut output = sockets::step(run, (hosted, Owner::Main), &self.links, now, out);
+        self.note_step(run, &output);
         let accesses = std::mem::take(&mut output.accesses);
         let refused = run
             .storages
@@ -245,6 +256,9 @@ impl Server {
                 .hosted
                 .iter()
                 .any(|hosted| !hosted.node.listening_ports().is_empty());
+            if self.has_listened {
+                run.discovery.on_listening(&self.system, self.me);
+            }
         }
         if self.is_listening() {
             self.become_ready(run, out);
@@ -351,6 +365,8 @@ impl Process for Server {
             tests: BTreeMap::new(),
             health_check: None,
             failed_health_checks: 0,
+            suite_output: SuiteOutput::default(),
+            was_held: false,
             has_listened: false,
             phase: Phase::Starting(0),
             hosted: None,
@@ -364,6 +380,10 @@ impl Process for Server {
         };
         server.follow_address(run, out);
         match server.prepare_disk(run, out) {
+            Ok(_) if server.is_suite() => {
+                server.phase = Phase::Left;
+                run.on_ready(me);
+            }
             Ok(_) if run.completed.contains(&me) => server.phase = Phase::Left,
             Ok(first) if run.is_waiting(me) => server.phase = Phase::Waiting(first),
             Ok(first) => server.phase = Phase::Starting(first),
@@ -392,8 +412,10 @@ impl Process for Server {
             &mut *shared.borrow_mut(),
             self.system.options.date.shift(now),
         );
-        if self.take(run, now, input, out) {
-            self.run_guest(run, now, out);
+        let (now, is_held) = self.own_time(run, now);
+        match self.take(run, now, input, out) {
+            true if !is_held => self.run_guest(run, now, out),
+            _ => self.was_held |= is_held,
         }
     }
 
@@ -421,9 +443,7 @@ impl Drop for Server {
         if !run.completed.contains(&self.me) {
             run.unready.insert(self.me);
         }
-        run.composer
-            .iter_mut()
-            .for_each(|composer| composer.on_down(self.me));
+        run.on_down(self.me);
         if let Some(hosted) = self.hosted.take() {
             let (me, ports) = (
                 self.me,

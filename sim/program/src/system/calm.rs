@@ -30,7 +30,7 @@ impl<T: Clone + Send> Trials<T> {
         Trials(Mutex::new(BTreeMap::new()))
     }
 
-    /// The result of a trial, which is made once. It gets a thread of its own, since the trace of a run belongs to that run's thread.
+    /// The result of a trial, which is made once.
     pub(super) fn result(
         &self,
         key: String,
@@ -43,21 +43,25 @@ impl<T: Clone + Send> Trials<T> {
             .entry(key)
             .or_default()
             .clone();
-        let apart = || {
-            thread::scope(|scope| {
-                let thread = thread::Builder::new()
-                    .stack_size(STACK_BYTES)
-                    .spawn_scoped(scope, trial);
-                let ended = thread.map_err(|error| error.to_string())?.join();
-                ended.unwrap_or_else(|panic| std::panic::resume_unwind(panic))
-            })
-        };
-        result.get_or_init(apart).clone()
+        result.get_or_init(|| apart(trial)).clone()
     }
 }
 
+/// Makes a trial on a thread of its own, since the trace of a run belongs to that run's thread.
+pub(super) fn apart<T: Send>(
+    trial: impl FnOnce() -> Result<T, String> + Send,
+) -> Result<T, String> {
+    thread::scope(|scope| {
+        let thread = thread::Builder::new()
+            .stack_size(STACK_BYTES)
+            .spawn_scoped(scope, trial);
+        let ended = thread.map_err(|error| error.to_string())?.join();
+        ended.unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+    })
+}
+
 /// The system of a scenario for a second, with one slow client if it has any.
-fn at_rest(source: &Source) -> Result<Source, String> {
+pub(super) fn at_rest(source: &Source) -> Result<Source, String> {
     let original = Document::read(source).map_err(|error| error.without_place())?;
     let mut document = original.with(&["options", "start_seed"], None);
     document

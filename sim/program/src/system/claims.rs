@@ -8,8 +8,8 @@ use netsplit_testbed::scenario::Setup;
 use super::shared;
 use crate::harness::composer::PATIENCE;
 
-const NOTHING_TESTED: &str = "nothing was tested but that the servers keep running: no assertion held, and no test command ended. \
-    Give a class `tests`, or the scenario `guarantees` and a `client`";
+const NOTHING_TESTED: &str = "nothing was tested but that the servers keep running: no assertion held, and no test or test command passed. \
+    Name the service that runs tests with `--test`, or give a class `tests`, or give the scenario `guarantees` and a `client`";
 
 /// Adds them to a run. `has_checked` says whether a check of its guests has held that could have failed.
 pub(super) fn add(setup: &Setup, run: &mut Run, shared: &shared::Run, has_checked: bool) {
@@ -74,6 +74,9 @@ pub(super) fn add(setup: &Setup, run: &mut Run, shared: &shared::Run, has_checke
         };
         let evidence = Evidence::counted(tested.properties.held(name), why);
         tested.of_mode.add(ClaimKind::Command, test.name, evidence);
+    }
+    if let Some(suite) = &shared.suite {
+        super::suite::add_claims(&mut tested.of_mode, &suite.rehearsal, &tested.properties);
     }
     if system.options.is_autonomous() {
         let evidence = Evidence::counted(u64::from(has_checked || has_compared), || {

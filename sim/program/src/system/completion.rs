@@ -6,7 +6,8 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use netsplit::NodeId;
+use netsplit::{NodeId, Span};
+use netsplit_format::source::shell_words;
 use netsplit_testbed::Source;
 use netsplit_testbed::scenario::document::Document;
 use netsplit_testbed::scenario::{ScenarioError, Vocabulary};
@@ -20,9 +21,13 @@ use crate::container::service::Service;
 use crate::file::{folder_of, invalid, place};
 use crate::harness::commands::{self, TestFile};
 use crate::harness::selection::seeds_to_run_all;
+use crate::suite::service::make_suite;
 
 /// What a sweep of a compose file generates, unless its scenario says otherwise: faults that every replicated system should survive.
 const SURVIVES: [&str; 5] = ["partition", "partition_one_way", "clog", "pause", "crash"];
+
+/// The fault phase of a compose file, unless its scenario or the length of its test suite says otherwise.
+pub(super) const DURATION: Span = Span::secs(10);
 
 /// The services of a compose file as nodes.
 pub(crate) struct Composed {
@@ -82,7 +87,11 @@ impl Composed {
             let mut all = project.services.iter().zip(&tested);
             let is_apart = *has_tests
                 && all.any(|(other, has_tests)| !has_tests && of_image(other) == of_image(service));
-            let class = of_image(service) + if is_apart { "_tests" } else { "" };
+            let class = match (service.is_suite, is_apart) {
+                (true, _) => of_image(service) + "_suite",
+                (false, true) => of_image(service) + "_tests",
+                (false, false) => of_image(service),
+            };
             testing.extend(has_tests.then(|| class.clone()));
             classes
                 .entry(class)
@@ -165,6 +174,9 @@ impl Composed {
         for (name, services) in &self.classes {
             document.set(&["nodes", name], Some((services.len() as i64).into()));
             set_default(document, &["options", "nodes", name], Table::new());
+            if services.iter().any(|service| service.is_suite) {
+                document.set(&["options", "nodes", name, "is_driver"], Some(true.into()));
+            }
         }
         let counts = document
             .at(&["nodes"])
@@ -174,11 +186,38 @@ impl Composed {
             document.set(&["nodes"], Some(count));
         }
         set_default(document, &["seeds"], format!("0..{}", self.seeds));
-        set_default(document, &["duration"], "10s");
-        set_default(document, &["options", "survives"], SURVIVES.to_vec());
+        set_default(document, &["duration"], DURATION.to_string());
+        let is_struck = document.at(&["options", "test", "is_struck"]) == Some(&true.into());
+        let of_tests = ["reset_streams", "stall_streams"]
+            .into_iter()
+            .filter(|_| is_struck);
+        set_default(
+            document,
+            &["options", "survives"],
+            Vec::from_iter(SURVIVES.into_iter().chain(of_tests)),
+        );
         set_default(document, &["options", "times_from"], "setup");
         Ok(())
     }
+}
+
+/// The command that runs the tests in place of their service's own, if the scenario has one.
+fn test_command(
+    document: &Document,
+    source: &Source,
+) -> Result<Option<Vec<String>>, ScenarioError> {
+    let words = match document.at(&["options", "test", "command"]) {
+        Some(Value::String(line)) => {
+            shell_words(line).map_err(|help| invalid(source, &["test", "command"], help))?
+        }
+        Some(Value::Array(words)) => words
+            .iter()
+            .filter_map(Value::as_str)
+            .map(str::to_owned)
+            .collect(),
+        _ => Vec::new(),
+    };
+    Ok(Some(words).filter(|words| !words.is_empty()))
 }
 
 /// The scenario with all its keys, and its compose file; none if it needs nothing.
@@ -197,9 +236,18 @@ pub(super) fn complete(
     );
     let (mut composed, mut testing) = (None, Vec::new());
     if let Some(path) = text(&document, &["options", "compose"]).filter(|path| !path.is_empty()) {
-        let project = Project::read(&shown_path(&folder.join(path)), None, |why| {
+        let test = text(&document, &["options", "test", "service"]).filter(|name| !name.is_empty());
+        let mut project = Project::read(&shown_path(&folder.join(path)), test.as_deref(), |why| {
             invalid(source, &["compose"], why)
         })?;
+        if let Some(name) = test {
+            make_suite(
+                &mut project.services,
+                &name,
+                test_command(&document, source)?,
+            )
+            .map_err(|help| invalid(source, &["test", "service"], help))?;
+        }
         let found = Composed::new(project)?;
         found.0.add_to(&mut document, source)?;
         (composed, testing) = (Some(found.0), found.1);

@@ -75,7 +75,11 @@ impl Run {
         self.lacks_signal |=
             needs_signal && before == Stage::Starting && composer.stage == Stage::Preparing;
         self.overdue = self.overdue.take().or_else(|| composer.overdue.clone());
-        if composer.is_busy_after_faults() && now >= self.postponed + recovery / 16 {
+        let is_busy = composer.is_busy_after_faults();
+        self.advance_suite();
+        self.advance_discovery();
+        let is_busy = is_busy || self.suite.as_ref().is_some_and(|suite| suite.is_busy(now));
+        if is_busy && now >= self.postponed + recovery / 16 {
             self.postponed = now;
             self.orders.push(Order::Postpone);
         }
@@ -83,6 +87,23 @@ impl Run {
         if before < Stage::Driving && self.has_reached(Stage::Driving) {
             self.orders.push(Order::SetUp);
         }
+    }
+
+    /// Tells the test commands and the suite that the program of a node runs no more.
+    pub(crate) fn on_down(&mut self, node: NodeId) {
+        if let Some(composer) = &mut self.composer {
+            composer.on_down(node);
+        }
+        if let Some(suite) = &mut self.suite {
+            suite.on_down(node, world_time());
+        }
+    }
+
+    /// What keeps the test commands or the suite from their end, if anything does.
+    pub(crate) fn unfinished_tests(&self) -> Option<String> {
+        let is_late = self.suite.as_ref().is_some_and(|suite| !suite.is_done());
+        let of_suite = is_late.then(|| "the test suite has not passed".to_owned());
+        self.composer.as_ref()?.unfinished().or(of_suite)
     }
 
     /// Takes what a guest has asserted, or written of a history.

@@ -20,6 +20,7 @@ use crate::container::service::Service;
 use crate::file::{error_at, invalid};
 use crate::harness::selection::Test;
 use crate::host::programs::{Command, DIRECTORY};
+use crate::suite::verdict::Policy;
 use crate::templates::{self, Node, Variables, fixed};
 use crate::values::Words;
 
@@ -34,6 +35,8 @@ pub(crate) struct Description {
     /// The compose file, and the service of each node that comes from it.
     pub(super) composed: Option<Composed>,
     pub(crate) services: BTreeMap<NodeId, Service>,
+    /// Which failures of its test suite count.
+    pub(super) policy: Policy,
     /// The installation of each version.
     pub(crate) servers: BTreeMap<NodeId, Vec<Arc<Installation>>>,
     /// The servers that clients ask.
@@ -115,6 +118,8 @@ impl Description {
                 false => table.choose(drivers, &serde_json::json!(Options::default()))?,
             },
             folder: completion::home(source, &options.origin.folder),
+            policy: Policy::new(&options.test)
+                .map_err(|(key, help)| invalid(source, &["test", key], help))?,
             composed,
             services,
             source: source.clone(),
@@ -215,9 +220,14 @@ impl Description {
         self.servers.iter().flat_map(of_node).collect()
     }
 
+    pub(crate) fn has_suite(&self) -> bool {
+        self.services.values().any(|service| service.is_suite)
+    }
+
     /// Whether a composer decides when it is set up, and what runs then.
     pub(crate) fn has_composer(&self) -> bool {
         self.options.is_autonomous()
+            || self.has_suite()
             || self
                 .servers
                 .values()

@@ -21,6 +21,7 @@ use crate::file::{error_at, invalid};
 use crate::harness::assertions::STOP_FAULTS;
 use crate::harness::commands::{self, OWN_TEMPLATE, TEMPLATES, TestFile};
 use crate::host::programs::{Command, DIRECTORY};
+use crate::suite::service::ask_for_report;
 use crate::templates::{self, Variables};
 
 #[derive(Default)]
@@ -202,7 +203,11 @@ impl Description {
                 }
             },
         };
-        let container = Container::new(&image, &service, &self.hostname(id), env);
+        let mut container = Container::new(&image, &service, &self.hostname(id), env);
+        if let Some(Container { start, .. }) = container.as_mut().ok().filter(|_| service.is_suite)
+        {
+            ask_for_report(&start.words, &mut start.variables);
+        }
         container.map(Some).map_err(|why| match composed {
             Some(composed) => composed.project.error(&service, "user", why),
             None => wrong("image", why),

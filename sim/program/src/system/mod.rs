@@ -10,6 +10,7 @@
 //! | `evidence`, `trial`, `setup`, `calm` | whether the requests do what their names say, and the system starts and is set up in time |
 //! | `claims` | the evidence for servers, checks on logs and test commands |
 //! | `shared`, `composing` | what the processes of a run share; its test commands and assertions |
+//! | `discovery`, `suite`, `suite_trials` | which service is a test suite, its results within a run, and the runs that confirm them |
 //! | `mode`, `scenario`, `sweep`, `any_mode` | the mode; reading, running and generating its scenarios |
 
 mod any_mode;
@@ -19,6 +20,7 @@ mod claims;
 mod completion;
 mod composing;
 pub(crate) mod description;
+mod discovery;
 mod evidence;
 mod inputs;
 pub(crate) mod installation;
@@ -30,6 +32,8 @@ mod scenario;
 mod schema;
 mod setup;
 pub(crate) mod shared;
+mod suite;
+mod suite_trials;
 mod sweep;
 mod trial;
 mod vocabulary;

@@ -93,8 +93,11 @@ impl Mode for System {
     const STREAMS: bool = true;
     const HOLDS_EFFECTS: bool = false;
     const READS_SYSTEM_CLOCK: bool = false;
-    const OPTION_DOCS: &'static str =
-        concat!(include_str!("options.rs"), include_str!("../identity.rs"));
+    const OPTION_DOCS: &'static str = concat!(
+        include_str!("options.rs"),
+        include_str!("../suite/options.rs"),
+        include_str!("../identity.rs")
+    );
     const MESSAGE_DOCS: &'static [&'static str] = &[include_str!("../host/message.rs")];
     const EXTRAS: Extras<Self> = Extras {
         compares_flushes: true,
@@ -224,6 +227,7 @@ netsplit::invariants! {
     one_leader as ONE_LEADER: "one server has the role `leader`, `primary` or `master` in a term, if the pattern of that role has the term",
     assertion: "no assertion that a guest reports through an SDK of Antithesis is false",
     commands_succeed as COMMANDS_SUCCEED: "each test command exits with 0, and none hangs after the faults",
+    tests_pass as TESTS_PASS: "no test of a suite gets a wrong answer under faults, and all pass after them",
     history: "the history that guests write to `$NETSPLIT_HISTORY` keeps its model",
     one_value: "servers log one value for a key, in all lives: see `one_value` and `one_own_value` of a class",
     never_less: "a restart does not lower a number that a server has logged: see `never_less` of a class",

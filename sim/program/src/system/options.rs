@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::date::Date;
 use crate::identity::Identity;
+use crate::suite::options::Test;
 use crate::values::Words;
 
 /// The servers, how clients ask them, and what they guarantee.
@@ -46,6 +47,8 @@ pub(crate) struct Options {
     pub(crate) date: Date,
     /// A compose file. Its services are the servers, in a class for each image, and `nodes` follows from it.
     pub(crate) compose: String,
+    /// The service of the compose file that runs a test suite, and which of its failures count.
+    pub(crate) test: Test,
     /// The model of `check` for the history that guests write to `$NETSPLIT_HISTORY`. Default: the one that its operations fit.
     pub(crate) history: String,
     /// The classes of servers, by name; required without `compose`.
@@ -247,6 +250,7 @@ impl Default for Options {
             file_system: FileSystem::Posix,
             date: Date::DEFAULT,
             compose: String::new(),
+            test: Test::default(),
             history: String::new(),
             nodes: BTreeMap::new(),
             setup: Vec::new(),

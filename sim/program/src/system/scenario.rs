@@ -26,7 +26,7 @@ use super::evidence::{Evidence, Examples};
 use super::mode::{NAMES, System, VALID_RESPONSE};
 use super::options::{Options, TimesFrom};
 use super::shared::Aim;
-use super::{base, claims, inputs, setup, shared, trial, vocabulary, workload};
+use super::{base, claims, discovery, inputs, setup, shared, trial, vocabulary, workload};
 use crate::clients::driver::Drivers;
 use crate::file::{self, invalid};
 use crate::harness::assertions::EVENT_PREFIX;
@@ -39,8 +39,8 @@ use crate::text::{joined, printable};
 const SHOWN_COMPLAINTS: usize = 3;
 
 pub(super) struct SystemScenario {
-    scenario: Scenario<System>,
-    system: Arc<Description>,
+    pub(super) scenario: Scenario<System>,
+    pub(super) system: Arc<Description>,
 }
 
 /// One identity for all programs of a system.
@@ -120,11 +120,11 @@ impl SystemScenario {
     ) -> Result<SystemScenario, ScenarioError> {
         let drivers = systems.drivers.clone();
         let Some(resolved) = base::resolve(source, systems.built_in)? else {
-            return SystemScenario::read_whole(&with_mix(source), drivers);
+            return discovery::read(&with_mix(source), drivers);
         };
         let resolved = with_mix(&resolved);
         let locate = |error| base::locate(error, &resolved, source);
-        let mut read = SystemScenario::read_whole(&resolved, drivers).map_err(locate)?;
+        let mut read = discovery::read(&resolved, drivers).map_err(locate)?;
         let warnings = &mut read.scenario.setup.warnings;
         *warnings = warnings.drain(..).map(locate).collect();
         Ok(read)
@@ -191,6 +191,7 @@ impl SystemScenario {
             .keys()
             .filter(|id| system.class(**id).is_driver)
             .count();
+        scenario.spares_drivers = system.has_suite() && !system.options.test.is_struck;
         if scenario.waits_for_setup && system.is_driven {
             let help = "leave it out: the clients of a Rust test wait for the servers themselves";
             return Err(invalid(source, &["times_from"], help));

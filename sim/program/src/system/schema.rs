@@ -32,6 +32,17 @@ fn complete(options: &mut Value) {
     replace(&mut options["consistency_models"], words());
     replace(&mut options["variables"], texts());
     replace(&mut options["client"]["properties"]["files"], texts());
+    options["test"]["properties"]["service"] = json!({ "type": "string" });
+    option_docs::describe_type(
+        &mut options["test"],
+        "Test",
+        include_str!("../suite/options.rs"),
+    );
+    let test = &mut options["test"]["properties"];
+    replace(&mut test["command"], words());
+    for key in ["tolerated", "convicting"] {
+        replace(&mut test[key], list_of(&json!({ "type": "string" })));
+    }
     replace(&mut options["setup"], list_of(&words()));
     replace(&mut options["commands"], table_of(&words()));
     options["commands"]["default"] = json!({});

@@ -13,15 +13,16 @@ use netsplit_testbed::generate::SHARED_STARTS;
 use netsplit_testbed::journal::{self, Detail};
 use netsplit_testbed::random::Stream;
 use netsplit_testbed::run::{Measures, RunOptions, kept};
-use netsplit_testbed::scenario::{CpuSetup, Setup};
+use netsplit_testbed::scenario::{CpuSetup, Name, Setup};
 use netsplit_testbed::world::current_step;
 use netsplit_testbed::world::director::{Order, Orders};
 use netsplit_workloads::Limits;
 use netsplit_workloads::calls::{Calls, Choice, Observers};
 
 use super::description::{Description, Nodes};
+use super::discovery::Discovery;
 use super::evidence::Evidence;
-use super::mode::COMMANDS_SUCCEED;
+use super::mode::{COMMANDS_SUCCEED, TESTS_PASS};
 pub(crate) use super::network::Dial;
 use super::options::TimesFrom;
 use super::{composing, workload};
@@ -31,6 +32,8 @@ use crate::harness::composer::{Composer, Stage};
 use crate::host::guests::Guests;
 use crate::host::message::Payload;
 use crate::host::storage::Storage;
+use crate::suite::report::Finished;
+use crate::suite::schedule::{Plan, Schedule};
 
 pub(crate) type Shared = Rc<RefCell<Run>>;
 
@@ -52,6 +55,10 @@ pub(crate) enum Aim {
     Start,
     /// To see how long the test command of this name takes without faults.
     Command(String),
+    /// To see which service ends by itself.
+    Discovery,
+    /// To see what the test suite does under this plan.
+    Suite(Plan),
 }
 
 pub(crate) struct Run {
@@ -60,6 +67,9 @@ pub(crate) struct Run {
     pub(crate) measured: Option<Span>,
     /// The scenario, from which trials are made.
     pub(super) source: Source,
+    pub(super) seed: u64,
+    /// The gaps that its scenario accepts.
+    pub(super) untested: Vec<Name>,
     pub(crate) guests: Guests,
     /// The seed of the run, while its guests start with another.
     pub(crate) own_seed: Option<u64>,
@@ -88,6 +98,10 @@ pub(crate) struct Run {
     /// How often each container with a restart policy has exited in a row, and when last.
     pub(crate) exits: BTreeMap<NodeId, (u32, Time)>,
     pub(crate) composer: Option<Composer>,
+    pub(crate) suite: Option<Schedule>,
+    /// The runs of the suite that have ended, if it is a trial.
+    pub(super) suite_runs: Vec<Finished>,
+    pub(crate) discovery: Discovery,
     /// For the key and the subject of a fault that only a server can carry out: why it has failed, or `None` once it has not.
     pub(crate) attempts: BTreeMap<(&'static str, String), Option<String>>,
     /// How many commands of the setup have succeeded.
@@ -175,16 +189,17 @@ impl Run {
         let may_copy = !options.is_plain && !is_shown;
         // Without clients, nothing else can show a control.
         let decisive: &[&str] = match system.options.is_autonomous() {
-            true => &[ASSERTION, COMMANDS_SUCCEED],
+            true => &[ASSERTION, COMMANDS_SUCCEED, TESTS_PASS],
             false => &[],
         };
+        let suite = super::suite::schedule(&system, setup, seed, &aim);
         Run {
             guests: Guests {
                 seed: setup.start_seed.unwrap_or(seed),
                 is_plain: options.is_plain,
                 recordings: may_copy.then(kept::get).flatten(),
                 decisive: matches!(aim, Aim::Control(_)).then_some(decisive),
-                trouble: system.missing.clone(),
+                trouble: system.missing.clone().or(suite.as_ref().err().cloned()),
                 ..Guests::default()
             },
             own_seed: setup.start_seed.map(|_| seed),
@@ -202,6 +217,11 @@ impl Run {
             composer: system
                 .has_composer()
                 .then(|| composing::composer(&system, setup, seed, &aim)),
+            suite: suite.ok().flatten(),
+            suite_runs: Vec::new(),
+            discovery: Discovery::new(&system, &aim),
+            seed,
+            untested: setup.expect.untested.clone(),
             aim,
             measured: None,
             source: setup.source.clone(),

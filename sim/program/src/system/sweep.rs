@@ -2,7 +2,7 @@
 
 use netsplit_histories::InputLimit;
 use netsplit_testbed::Source;
-use netsplit_testbed::generate::{Overrides, ScenarioGenerator, survivable};
+use netsplit_testbed::generate::{Overrides, Pace, ScenarioGenerator, survivable};
 use netsplit_testbed::scenario::document::{Document, merge};
 use netsplit_testbed::scenario::{ModeInfo, ScenarioError};
 use netsplit_workloads::calls::Choice;
@@ -11,7 +11,7 @@ use toml::{Table, Value};
 use super::any_mode::Systems;
 use super::mode::System;
 use super::scenario::SystemScenario;
-use super::{opaque, vocabulary};
+use super::{opaque, suite_trials, vocabulary};
 
 /// Names that `survives` can have.
 pub(super) fn fault_names() -> Vec<&'static str> {
@@ -31,7 +31,10 @@ pub(super) fn generator(
         return Err(ScenarioError::new(&setup.source, None, why));
     }
     let mut names = vocabulary::of(options);
-    if original.has_composer() {
+    let has_suite = original.system.has_suite();
+    if original.has_composer()
+        && (!has_suite || suite_trials::rehearsal(&setup.source).is_ok_and(|it| it.has_assertions))
+    {
         names
             .events
             .extend(SystemScenario::read(&source, systems)?.assertion_events());
@@ -41,7 +44,11 @@ pub(super) fn generator(
     // A test with its own clients measures the pace itself.
     if systems.drivers.is_none() {
         let accepts_padding = opaque::accepts_padding(&original);
-        let mut pace = crate::pace::of(systems, setup);
+        // Only our own clients show a pace.
+        let mut pace = match has_suite && options.is_autonomous() {
+            true => Pace::default(),
+            false => crate::pace::of(systems, setup),
+        };
         pace.takes_any_value = accepts_padding || original.has_padding();
         generator = generator.paced(&pace).sharing_starts();
         if accepts_padding {

@@ -45,6 +45,8 @@ pub enum ClaimKind {
     Assertion,
     /// A test command: the runs in which it has ended by itself.
     Command,
+    /// A test of a suite: the runs in which it has passed.
+    Test,
     /// A recorded history: the operations that could have violated its model.
     History,
     /// A server that should take part: the runs in which it was ready, and the requests that it has answered.
@@ -61,6 +63,7 @@ impl ClaimKind {
         match self {
             ClaimKind::Assertion => Some("assertion"),
             ClaimKind::Command => Some("commands_succeed"),
+            ClaimKind::Test => Some("tests_pass"),
             _ => None,
         }
     }
@@ -71,8 +74,8 @@ impl ClaimKind {
         match self {
             Workload | Setup | Enabled | Event | Recovery => scenarios,
             GeneratedFault => FAIR_CHANCES,
-            Operation | Fault | Step | Guarantee | LogCheck | Assertion | Command | History
-            | Server | Control => 1,
+            Operation | Fault | Step | Guarantee | LogCheck | Assertion | Command | Test
+            | History | Server | Control => 1,
         }
     }
 }

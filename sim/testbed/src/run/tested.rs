@@ -10,7 +10,7 @@ use netsplit::{Allowed, Membership, OpKind, Violation};
 
 pub(super) use self::count::{operations, steps};
 pub use self::evidence::Scope;
-pub use self::properties::{ASSERTION_PREFIX, Properties, Property, PropertyKind};
+pub use self::properties::{ASSERTION_PREFIX, Properties, Property, PropertyKind, TEST_PREFIX};
 use super::claims::Claims;
 use crate::name::Name;
 use crate::setup::DisabledGuarantee;

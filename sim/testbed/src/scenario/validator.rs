@@ -147,6 +147,8 @@ impl<'a> Validator<'a> {
             backend: None,
             program: None,
             missing: None,
+            obstacle: None,
+            notes: Vec::new(),
             is_described_by_options: false,
             messages: self.mode.messages,
             roles: self.mode.roles.clone(),
@@ -166,6 +168,7 @@ impl<'a> Validator<'a> {
             survives: Vec::new(),
             inputs: std::collections::BTreeMap::new(),
             drivers: 0,
+            spares_drivers: false,
             calm: self.recovery_scope(file.heal.as_ref())?,
             network,
             disk: self.disk(&file.disk, &machine)?,
@@ -394,12 +397,19 @@ impl<'a> Validator<'a> {
         if has_guests {
             // Checks on logs are events.
             known.extend(self.mode.events.iter().map(|event| &**event));
-            known.extend([SETUP, "assertion", "commands_succeed", "history"]);
+            known.extend([
+                SETUP,
+                "assertion",
+                "commands_succeed",
+                "tests_pass",
+                "history",
+            ]);
         }
         let known = Vec::from_iter(known);
         let checked = |name: &String| {
             // Only a run shows the assertions and the test commands of guests. A wrong name accepts nothing.
             let is_of_guest = name.starts_with("assertion: ")
+                || name.starts_with(crate::run::tested::TEST_PREFIX)
                 || name.contains('/')
                 || name.parse::<NodeId>().is_ok();
             if !(has_guests && is_of_guest) {

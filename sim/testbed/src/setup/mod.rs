@@ -96,6 +96,10 @@ pub struct Setup {
     pub program: Option<String>,
     /// What this machine lacks to run it.
     pub missing: Option<String>,
+    /// Why its runs can test nothing, if runs without faults have shown that.
+    pub obstacle: Option<String>,
+    /// What its mode has chosen for it, and its user should know.
+    pub notes: Vec<String>,
     /// Whether its options describe the system itself. Shrinking then keeps them: without one it would be another system.
     pub is_described_by_options: bool,
     /// File.
@@ -117,6 +121,8 @@ pub struct Setup {
     pub start_seed: Option<u64>,
     /// How many of its last servers only drive the others. Faults count them among the clients.
     pub drivers: usize,
+    /// Whether the links of those are struck only by faults that name them.
+    pub spares_drivers: bool,
     /// Whether the history is checked while a run goes on, and a violation ends it.
     pub ends_at_violation: bool,
     /// The kinds of faults that the file itself lists for sweeps. A sweep must show that they affect the system.

@@ -61,6 +61,13 @@ pub(super) fn summary(
     let killed = GracefulStops::warning([run.graceful_stops]);
     lines.extend(killed.map(|warning| format!("  {warning}")));
     lines.extend(scenario.program().map(|it| format!("  started {it}")));
+    lines.extend(
+        scenario
+            .setup()
+            .notes
+            .iter()
+            .map(|note| format!("  {note}")),
+    );
     let warnings = scenario.warnings().iter();
     lines.extend(warnings.map(|warning| format!("  {}", warning.in_one_line())));
     lines.extend(missed_rate(scenario, run));

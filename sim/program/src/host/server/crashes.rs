@@ -145,6 +145,7 @@ impl Server {
         };
         if let Some(crash) = crashes.iter().filter(is_own).find(|crash| !is_meant(crash))
             && !self.is_crash_excused(run)
+            && !self.is_suite()
         {
             self.fail_for_crash(
                 run,

@@ -22,12 +22,18 @@ pub(super) fn backoff(exits: u32) -> Span {
 
 impl Server {
     pub(super) fn on_end(&mut self, run: &mut Run, ending: &Ending, out: &mut Outbox<System>) {
+        if self.is_suite() && !self.is_installing() {
+            return self.end_suite(run, Some(ending), out);
+        }
         let hosted = self.hosted.take();
         let log = hosted
             .map(|it| sockets::end(run, (it, Owner::Main), &mut self.links, out))
             .unwrap_or_default();
         let me = self.me;
         self.role = None;
+        if run.discovery.on_exit(me) {
+            return self.complete(run);
+        }
         if let Some(missing) = self.symptoms.missing_behind(None, ending) {
             return run
                 .guests
@@ -63,9 +69,7 @@ impl Server {
         let (me, is_clean) = (self.me, *ending == Ending::Exit(0));
         out.note(EXITS);
         run.complaints.insert(me, format!("{me} {ending}{log}"));
-        run.composer
-            .iter_mut()
-            .for_each(|composer| composer.on_down(me));
+        run.on_down(me);
         let is_starting = self.is_starting();
         let restart = self
             .system
@@ -88,11 +92,7 @@ impl Server {
                 (*count, *last) = (if is_in_a_row { *count + 1 } else { 1 }, world_time());
                 self.links.stop("exited", out);
             }
-            _ if is_clean && is_job => {
-                self.phase = Phase::Left;
-                run.completed.insert(me);
-                run.on_ready(me);
-            }
+            _ if is_clean && is_job => self.complete(run),
             _ if is_clean && !is_starting => {
                 self.phase = Phase::Left;
                 run.quitters.extend((!run.has_commanded).then_some(me));
@@ -113,6 +113,13 @@ impl Server {
                 .guests
                 .fail(KEEPS_RUNNING, unexpected_end(me, ending, log)),
         }
+    }
+
+    /// Lets a job be done for good.
+    fn complete(&mut self, run: &mut Run) {
+        self.phase = Phase::Left;
+        run.completed.insert(self.me);
+        run.on_ready(self.me);
     }
 
     /// Whether another service waits for it to complete.

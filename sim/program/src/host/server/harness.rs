@@ -30,8 +30,9 @@ impl Server {
     /// Whether it asks the composer. The first server does so in any case, since time must pass for that.
     pub(super) fn polls(&self, run: &Run) -> bool {
         let is_first = self.system.servers.keys().next() == Some(&self.me);
-        run.composer.is_some()
-            && (!self.installation.tests.is_empty() || is_first && !run.is_open())
+        let has_tests = !self.installation.tests.is_empty() || self.is_suite();
+        let is_watched = !run.is_open() || run.aim == Aim::Discovery;
+        run.composer.is_some() && (has_tests || is_first && is_watched)
     }
 
     /// Starts and kills test commands. Returns whether it has.
@@ -39,6 +40,9 @@ impl Server {
         run.compose();
         if self.polls(run) {
             out.arm(Timer::Poll, POLL_INTERVAL);
+        }
+        if self.is_suite() {
+            return self.poll_suite(run, out);
         }
         if run.lacks_signal
             && run.logs_without_signal.is_empty()

@@ -1,15 +1,22 @@
 //! What guests assert of themselves, and what their test commands return.
 
 use std::collections::BTreeMap;
+use std::fmt::Display;
 
+use netsplit::plural::counted;
 use serde::{Deserialize, Serialize};
 
 use crate::run::claims::{ClaimKind, Claims, Evidence};
 
 /// Under `untested` an assertion is called so, with its message behind.
 pub const ASSERTION_PREFIX: &str = "assertion: ";
+/// The same for a test of a suite, with its name behind.
+pub const TEST_PREFIX: &str = "test: ";
 
-/// The kinds of Antithesis' assertions, and a test command.
+/// The table sums up the tests that have passed if there are more.
+const MOST_LISTED_TESTS: usize = 40;
+
+/// The kinds of Antithesis' assertions, a test command, and a test of a suite.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum PropertyKind {
@@ -25,6 +32,8 @@ pub enum PropertyKind {
     Reachable,
     /// The command exits with 0.
     Command,
+    /// The test has no failure that counts.
+    Test,
 }
 
 impl PropertyKind {
@@ -37,6 +46,7 @@ impl PropertyKind {
             PropertyKind::Sometimes => "sometimes",
             PropertyKind::Reachable => "reachable",
             PropertyKind::Command => "command",
+            PropertyKind::Test => "test",
         }
     }
 
@@ -55,9 +65,26 @@ pub struct Property {
     pub held: u64,
     /// The runs in which it was false.
     pub failed: u64,
+    /// The runs in which a test had a failure that does not count.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub tolerated: u64,
+}
+
+fn is_zero(count: &u64) -> bool {
+    *count == 0
 }
 
 impl Property {
+    fn result(&self) -> &'static str {
+        match (self.kind, self.lacks()) {
+            _ if self.failed > 0 && self.kind.is_safety() => "FAIL",
+            (_, Some(_)) => "UNMET",
+            (PropertyKind::Command, _) if self.held == 0 => "not run",
+            (PropertyKind::Test, _) if self.held == 0 => "left out",
+            _ => "pass",
+        }
+    }
+
     /// Why these runs have not tested it, if they have not.
     fn lacks(&self) -> Option<&'static str> {
         match (self.kind, self.held, self.failed) {
@@ -94,10 +121,19 @@ impl Properties {
             kind,
             held: 0,
             failed: 0,
+            tolerated: 0,
         };
         let property = self.0.entry(message.to_owned()).or_insert(new);
         property.held |= u64::from(holds == Some(true));
         property.failed |= u64::from(holds == Some(false));
+    }
+
+    /// Notes that a test had a failure that does not count, within one run.
+    pub fn note_tolerated(&mut self, name: &str) {
+        self.note(name, PropertyKind::Test, None);
+        self.0
+            .entry(name.to_owned())
+            .and_modify(|test| test.tolerated = 1);
     }
 
     /// Adds those of other runs.
@@ -106,6 +142,7 @@ impl Properties {
             let sum = self.0.entry(message.clone()).and_modify(|sum| {
                 sum.held = sum.held.saturating_add(more.held);
                 sum.failed = sum.failed.saturating_add(more.failed);
+                sum.tolerated = sum.tolerated.saturating_add(more.tolerated);
             });
             sum.or_insert_with(|| more.clone());
         }
@@ -160,29 +197,48 @@ impl Properties {
 
     /// A table of them all, with its heading; no line if there is none.
     pub fn table(&self) -> Vec<String> {
+        let tests = self
+            .0
+            .values()
+            .filter(|property| property.kind == PropertyKind::Test)
+            .count();
         let row = |result: &str,
                    kind: &str,
-                   [held, failed]: [&dyn std::fmt::Display; 2],
+                   [held, failed, tolerated]: [&dyn Display; 3],
                    message: &str| {
-            format!("  {result:<8}  {kind:<21}  {held:>7}  {failed:>8}  {message}")
-        };
-        let rows = self.0.iter().map(|(message, property)| {
-            let result = match property.lacks() {
-                _ if property.failed > 0 && property.kind.is_safety() => "FAIL",
-                Some(_) => "UNMET",
-                None if property.kind == PropertyKind::Command && property.held == 0 => "not run",
-                None => "pass",
+            let tolerated = if tests > 0 {
+                format!("{tolerated:>12}  ")
+            } else {
+                String::new()
             };
+            format!("  {result:<8}  {kind:<21}  {held:>7}  {failed:>8}  {tolerated}{message}")
+        };
+        let is_summed = |property: &Property| {
+            tests > MOST_LISTED_TESTS
+                && property.kind == PropertyKind::Test
+                && property.result() == "pass"
+        };
+        let listed = self.0.iter().filter(|(_, property)| !is_summed(property));
+        let rows = listed.map(|(message, property)| {
+            let counts: [&dyn Display; 3] = [&property.held, &property.failed, &property.tolerated];
+            row(property.result(), property.kind.name(), counts, message)
+        });
+        let summed = self
+            .0
+            .values()
+            .filter(|property| is_summed(property))
+            .count();
+        let sum =
+            (summed > 0).then(|| row("pass", "test", [&"", &"", &""], &counted(summed, "test")));
+        let heading = (!self.is_empty()).then(|| {
             row(
-                result,
-                property.kind.name(),
-                [&property.held, &property.failed],
-                message,
+                "result",
+                "kind",
+                [&"true in", &"false in", &"tolerated in"],
+                "property",
             )
         });
-        let heading = (!self.is_empty())
-            .then(|| row("result", "kind", [&"true in", &"false in"], "property"));
-        heading.into_iter().chain(rows).collect()
+        heading.into_iter().chain(rows).chain(sum).collect()
     }
 }
 

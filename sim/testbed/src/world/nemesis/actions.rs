@@ -276,7 +276,14 @@ impl Environment<'_> {
         rules: impl IntoIterator<Item = link_rule::LinkRule>,
         begin: bool,
     ) {
-        for rule in rules {
+        for mut rule in rules {
+            if self.setup.spares_drivers {
+                let drivers = self.servers - self.setup.drivers..self.servers;
+                let others =
+                    || Vec::from_iter((0..self.ids.len()).filter(|slot| !drivers.contains(slot)));
+                rule.from.get_or_insert_with(others);
+                rule.to.get_or_insert_with(others);
+            }
             if let Some(external) = nodes.external() {
                 external.set_link_fault(&rule, begin);
             }

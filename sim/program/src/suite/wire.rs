@@ -1,0 +1,289 @@
+//! What a run of the suite has met on its connections, and when it has waited.
+//!
+//! A test that ignores an error goes on to fail with a message that shows nothing of it. The bytes show it in any language.
+
+use std::collections::BTreeMap;
+use std::hash::BuildHasher;
+use std::ops::RangeInclusive;
+
+use netsplit::{NodeId, Span, Time};
+use netsplit_supervisor::{Arrival, ConnectionId, Segment};
+use rustc_hash::FxBuildHasher;
+
+/// So many bytes of a request tell it from others.
+const KEPT_BYTES: usize = 1 << 16;
+/// A client that closes its connection sooner after its last bytes has said goodbye, and has not given up.
+const GOODBYE: Span = Span::millis(10);
+/// A loop that polls is held so many looks before its last, since the cleanup of a test can look like one more.
+const SPARE_LOOKS: usize = 3;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Outcome {
+    Open,
+    Answered,
+    Failed,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Kind {
+    Read,
+    Write,
+    /// It is not HTTP.
+    Other,
+}
+
+/// A request with its response, or a connection that has failed without one.
+#[derive(Clone)]
+struct Exchange {
+    at: Time,
+    port: u16,
+    /// A hash of the request. That of HTTP leaves out the headers, which a retry may change.
+    key: Option<u64>,
+    kind: Kind,
+    outcome: Outcome,
+    /// Whether it is the first request after a wait.
+    is_look: bool,
+}
+
+#[derive(Clone)]
+struct Connection {
+    peer: Option<NodeId>,
+    port: u16,
+    is_http: bool,
+    /// The exchange that waits for its response, and its bytes.
+    open: Option<(usize, Vec<u8>)>,
+}
+
+#[derive(Clone, Default)]
+pub(crate) struct Wire {
+    connections: BTreeMap<ConnectionId, Connection>,
+    exchanges: Vec<Exchange>,
+    /// When its sleeps and timeouts have ended.
+    waits: Vec<Time>,
+    has_waited: bool,
+}
+
+fn describe(request: &[u8]) -> (Kind, u64) {
+    let mut headers = [httparse::EMPTY_HEADER; 100];
+    let mut parsed = httparse::Request::new(&mut headers);
+    let Ok(httparse::Status::Complete(head)) = parsed.parse(request) else {
+        return (Kind::Other, FxBuildHasher.hash_one(request));
+    };
+    let kind = match parsed.method {
+        Some("GET" | "HEAD") => Kind::Read,
+        _ => Kind::Write,
+    };
+    (
+        kind,
+        FxBuildHasher.hash_one((parsed.method, parsed.path, &request[head..])),
+    )
+}
+
+/// Whether a response begins with a status of HTTP by which a server says that it cannot serve now.
+fn is_refusal(response: &[u8]) -> bool {
+    let status = response
+        .strip_prefix(b"HTTP/1.")
+        .and_then(|rest| rest.get(2..5));
+    matches!(status, Some([b'5', ..] | b"408" | b"429"))
+}
+
+impl Wire {
+    pub(crate) fn on_wait(&mut self, now: Time) {
+        self.waits.push(now);
+        self.has_waited = true;
+    }
+
+    pub(crate) fn on_connect(&mut self, id: ConnectionId, peer: Option<NodeId>, port: u16) {
+        let connection = Connection {
+            peer,
+            port,
+            is_http: false,
+            open: None,
+        };
+        self.connections.insert(id, connection);
+    }
+
+    fn begin(&mut self, now: Time, port: u16, outcome: Outcome) -> usize {
+        self.exchanges.push(Exchange {
+            at: now,
+            port,
+            key: None,
+            kind: Kind::Other,
+            outcome,
+            is_look: std::mem::take(&mut self.has_waited),
+        });
+        self.exchanges.len() - 1
+    }
+
+    /// Ends the open exchange of a connection, if it has one.
+    fn end(&mut self, id: ConnectionId, outcome: Outcome) -> Option<()> {
+        let connection = self.connections.get_mut(&id)?;
+        let (index, request) = connection.open.take()?;
+        let (exchange, (kind, key)) = (&mut self.exchanges[index], describe(&request));
+        (exchange.kind, exchange.key, exchange.outcome) = (kind, Some(key), outcome);
+        connection.is_http |= kind != Kind::Other;
+        Some(())
+    }
+
+    pub(crate) fn on_sent(&mut self, now: Time, id: ConnectionId, segment: &Segment) {
+        let Some(mut connection) = self.connections.remove(&id) else {
+            return;
+        };
+        if let Segment::Data(bytes) = segment {
+            let port = connection.port;
+            let new = || (self.begin(now, port, Outcome::Open), Vec::new());
+            let (_, request) = connection.open.get_or_insert_with(new);
+            request.extend(bytes.iter().take(KEPT_BYTES - request.len()));
+        }
+        let since = connection
+            .open
+            .as_ref()
+            .map(|(index, _)| self.exchanges[*index].at);
+        self.connections.insert(id, connection);
+        if matches!(segment, Segment::Close | Segment::Reset) {
+            if since.is_some_and(|since| now >= since + GOODBYE) {
+                self.end(id, Outcome::Failed);
+            }
+            self.connections.remove(&id);
+        }
+    }
+
+    pub(crate) fn on_arrival(&mut self, now: Time, arrival: &Arrival) {
+        match arrival {
+            Arrival::Refused(id) => {
+                if let Some(connection) = self.connections.remove(id) {
+                    self.begin(now, connection.port, Outcome::Failed);
+                }
+            }
+            Arrival::Segment(id, Segment::Data(bytes)) => {
+                let outcome = if is_refusal(bytes) {
+                    Outcome::Failed
+                } else {
+                    Outcome::Answered
+                };
+                self.end(*id, outcome);
+            }
+            Arrival::Segment(id, Segment::Finish | Segment::Close | Segment::Reset) => {
+                self.end(*id, Outcome::Failed);
+                self.connections.remove(id);
+            }
+            _ => {}
+        }
+    }
+
+    /// Takes the end of a server. A connection of HTTP loses nothing while it is idle, but any other may have been a subscription.
+    pub(crate) fn on_down(&mut self, now: Time, server: NodeId) {
+        let own = self
+            .connections
+            .iter()
+            .filter(|(_, connection)| connection.peer == Some(server));
+        for (id, port, is_http) in Vec::from_iter(own.map(|(id, own)| (*id, own.port, own.is_http)))
+        {
+            if self.end(id, Outcome::Failed).is_none() && !is_http {
+                self.begin(now, port, Outcome::Failed);
+            }
+            self.connections.remove(&id);
+        }
+    }
+
+    /// Whether a request in this time has failed, and was not repeated with success.
+    pub(crate) fn has_setback(&self, during: &RangeInclusive<Time>) -> bool {
+        let mut repaired = netsplit::SortedSet::new();
+        let own = self
+            .exchanges
+            .iter()
+            .filter(|exchange| during.contains(&exchange.at));
+        own.rev().any(|exchange| match exchange.outcome {
+            Outcome::Answered => {
+                repaired.extend([(exchange.port, None), (exchange.port, exchange.key)]);
+                false
+            }
+            Outcome::Failed => !repaired.contains(&(exchange.port, exchange.key)),
+            Outcome::Open => false,
+        })
+    }
+
+    /// When the waits in this time have ended.
+    pub(crate) fn waits(&self, during: &RangeInclusive<Time>) -> Vec<Time> {
+        Vec::from_iter(self.waits.iter().copied().filter(|at| during.contains(at)))
+    }
+
+    /// The latest moment at which a test that ran in this time still had a look at the system ahead of it; none if it has not waited for
+    /// what it saw last.
+    pub(crate) fn last_chance(&self, during: &RangeInclusive<Time>) -> Option<Time> {
+        let waits = self.waits(during);
+        let (first_wait, last_wait) = (*waits.first()?, *waits.last()?);
+        let own = Vec::from_iter(
+            self.exchanges
+                .iter()
+                .filter(|exchange| during.contains(&exchange.at)),
+        );
+        let looks = Vec::from_iter(
+            (0..own.len()).filter(|index| own[*index].is_look && own[*index].at >= first_wait),
+        );
+        let repeats = |look: &usize| {
+            own[..*look]
+                .iter()
+                .any(|earlier| earlier.key == own[*look].key)
+        };
+        let mut since_wait = own.iter().skip_while(|exchange| exchange.at < last_wait);
+        let reads_own_write = since_wait.any(|exchange| exchange.kind == Kind::Write)
+            && since_wait.any(|exchange| exchange.kind == Kind::Read);
+        let look = match looks[..] {
+            [] => return Some(waits[waits.len() / 2]),
+            _ if looks.len() > SPARE_LOOKS => looks[looks.len() - SPARE_LOOKS],
+            [.., earlier, _] if repeats(&earlier) => earlier,
+            _ if reads_own_write => return None,
+            [.., last] => last,
+        };
+        waits.into_iter().rfind(|wait| *wait <= own[look].at)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const ALWAYS: RangeInclusive<Time> = Time::ZERO..=Time::NEVER;
+
+    /// Each step takes a second, and is `wait` or a method, a path and a status.
+    fn wire(steps: &str) -> Wire {
+        let mut wire = Wire::default();
+        for (id, step) in (0..).zip(steps.split(", ")) {
+            let now = Time::ZERO + Span::secs(id);
+            let Some((request, status)) = step.rsplit_once(' ') else {
+                wire.on_wait(now);
+                continue;
+            };
+            wire.on_connect(id, None, 80);
+            let request = format!("{request} HTTP/1.1\r\nRequest-Id: {id}\r\n\r\n");
+            wire.on_sent(now, id, &Segment::Data(request.into()));
+            let response = Segment::Data(format!("HTTP/1.1 {status} Text\r\n").into());
+            wire.on_arrival(now, &Arrival::Segment(id, response));
+        }
+        wire
+    }
+
+    #[test]
+    fn error_is_a_setback_unless_its_request_is_repeated_with_success() {
+        assert!(wire("POST /a 503, GET /a 200").has_setback(&ALWAYS));
+        assert!(wire("POST /a 201, POST /a 500").has_setback(&ALWAYS));
+        assert!(!wire("POST /a 503, wait, POST /a 201, GET /a 404").has_setback(&ALWAYS));
+    }
+
+    #[test]
+    fn last_chance_comes_before_the_last_look_and_not_before_a_cleanup() {
+        let second = |steps| {
+            wire(steps)
+                .last_chance(&ALWAYS)
+                .map(|at| at.as_nanos() / 1_000_000_000)
+        };
+        assert_eq!(second("POST /a 201, GET /a 200"), None);
+        assert_eq!(second("wait, PUT /a 200, GET /a 200"), None);
+        assert_eq!(second("wait, POST /a 201, wait, GET /a 200"), Some(2));
+        assert_eq!(
+            second("GET /a 200, wait, GET /a 200, wait, DELETE /a 200"),
+            Some(1)
+        );
+    }
+}

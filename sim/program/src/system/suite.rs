@@ -1,0 +1,245 @@
+//! The test suite within a run: its schedule, and what each of its results means for the run.
+
+use netsplit::plural::counted;
+use netsplit::{Counterexample, NodeId, Span, counterexample};
+use netsplit_testbed::run::claims::{ClaimKind, Claims, Evidence};
+use netsplit_testbed::run::tested::{Properties, PropertyKind, TEST_PREFIX};
+use netsplit_testbed::scenario::Setup;
+use netsplit_testbed::world::director::Order;
+
+use super::description::Description;
+use super::mode::TESTS_PASS;
+use super::shared::{Aim, Run, world_time};
+use super::suite_trials;
+use crate::harness::composer::Stage;
+use crate::output::trace_note;
+use crate::suite::rehearsal::Rehearsal;
+use crate::suite::report::{Case, Finished};
+use crate::suite::schedule::{Plan, Schedule};
+use crate::suite::verdict::{Verdict, first_failure};
+use crate::text::printable;
+
+/// The schedule of a run; none if its system has no suite, or the run has another aim. The error says why the suite can test nothing.
+pub(super) fn schedule(
+    system: &Description,
+    setup: &Setup,
+    seed: u64,
+    aim: &Aim,
+) -> Result<Option<Schedule>, String> {
+    let own = system
+        .services
+        .iter()
+        .filter(|(_, service)| service.is_suite);
+    let Ok(nodes) = <[NodeId; 2]>::try_from(Vec::from_iter(own.map(|(id, _)| *id))) else {
+        return Ok(None);
+    };
+    let plan = match aim {
+        Aim::Test | Aim::Control(_) => Plan::Test,
+        Aim::Suite(plan) => *plan,
+        _ => return Ok(None),
+    };
+    let rehearsal = match plan {
+        Plan::Rehearsal => Default::default(),
+        _ => suite_trials::rehearsal(&setup.source).map_err(|lack| lack.text)?,
+    };
+    let lengths = [setup.length, system.options.recovery];
+    Ok(Some(Schedule::new((seed, plan), nodes, rehearsal, lengths)))
+}
+
+/// Adds the claim that each test passes in some run.
+pub(super) fn add_claims(claims: &mut Claims, rehearsal: &Rehearsal, properties: &Properties) {
+    for (case, passes) in rehearsal.tests() {
+        let why = || match passes {
+            true => format!(
+                "{} never passed, since faults disturbed each of its runs",
+                case.subject()
+            ),
+            false => format!(
+                "{} fails without faults, so it was left out",
+                case.subject()
+            ),
+        };
+        let evidence = Evidence::counted(properties.held(&case.name), why);
+        claims.add(
+            ClaimKind::Test,
+            format!("{TEST_PREFIX}{}", case.name),
+            evidence,
+        );
+    }
+}
+
+impl Run {
+    /// Lets the schedule go on, and ends a trial that is over.
+    pub(super) fn advance_suite(&mut self) {
+        let (Some(suite), Some(composer)) = (&mut self.suite, &self.composer) else {
+            return;
+        };
+        let is_well = self.unready.is_empty() || composer.stage >= Stage::Checking;
+        suite.advance(world_time(), composer.stage, is_well);
+        match self.aim {
+            Aim::Suite(_) if suite.is_done() => self.end_trial(Span::ZERO),
+            Aim::Suite(Plan::Patient(_, [_, end])) if world_time() >= end => {
+                self.orders.push(Order::Recover)
+            }
+            _ => {}
+        }
+    }
+
+    /// Takes the result of one run of the suite.
+    pub(crate) fn take_suite_run(&mut self, finished: Finished) {
+        let failed = finished.cases.iter().filter(|case| case.failure.is_some());
+        let (all, failed) = (finished.cases.len(), failed.count());
+        trace_note(format_args!(
+            "the test suite ends, and {failed} of {} failed",
+            counted(all, "test")
+        ));
+        if let Aim::Suite(plan) = self.aim {
+            let is_over = match plan {
+                Plan::Patient(number, _) => number == finished.number,
+                _ => finished.hangs,
+            };
+            self.suite_runs.push(finished);
+            if is_over {
+                self.end_trial(Span::ZERO);
+            }
+            return;
+        }
+        let Some(rehearsal) = self.suite.as_ref().map(|suite| suite.rehearsal.clone()) else {
+            return;
+        };
+        let mut counted = None;
+        if let Some(case) = first_failure(&finished, &rehearsal) {
+            match self.judge_failure(case, &finished, &rehearsal) {
+                Ok(evidence) => counted = Some((case, evidence)),
+                Err(why) => {
+                    let line = case
+                        .failure
+                        .iter()
+                        .flat_map(|message| message.lines())
+                        .next();
+                    let line = line
+                        .filter(|_| !case.is_whole)
+                        .map(|line| format!(": {}", printable(line, 200)));
+                    trace_note(format_args!(
+                        "{} fails, which does not count since {why}{}",
+                        case.subject(),
+                        line.unwrap_or_default()
+                    ));
+                }
+            }
+        }
+        let assertions = &mut self.guests.assertions;
+        for case in &finished.cases {
+            match (&case.failure, rehearsal.case(finished.number, &case.name)) {
+                _ if counted
+                    .as_ref()
+                    .is_some_and(|(counted, _)| *counted == case) =>
+                {
+                    assertions.note(&case.name, PropertyKind::Test, Some(false));
+                }
+                (_, None) => {}
+                (None, Some(_)) => assertions.note(&case.name, PropertyKind::Test, Some(true)),
+                (Some(_), Some(_)) => assertions.properties.note_tolerated(&case.name),
+            }
+        }
+        if let Some((_, evidence)) = counted {
+            self.guests.fail(TESTS_PASS, evidence);
+        }
+    }
+
+    /// The evidence of a failure that counts. The error says why it does not.
+    fn judge_failure(
+        &mut self,
+        case: &Case,
+        run: &Finished,
+        rehearsal: &Rehearsal,
+    ) -> Result<Counterexample, &'static str> {
+        let (subject, recovery) = (case.subject(), self.system.options.recovery);
+        let verdict = match run.is_decisive {
+            true => Verdict::Wrong,
+            false => self.system.policy.judge(case, run, rehearsal),
+        };
+        let what = match verdict {
+            Verdict::Tolerated(why) => return Err(why),
+            Verdict::Wrong if run.hangs => format!(
+                "hangs after the faults, and takes {} without them",
+                rehearsal.took
+            ),
+            Verdict::Wrong if run.is_decisive => {
+                format!("still fails {recovery} after the faults have ended")
+            }
+            Verdict::Wrong => "fails".to_owned(),
+            Verdict::Impatient(_) if self.is_control() => {
+                return Err("the system may only have been late");
+            }
+            Verdict::Impatient(moment) => {
+                let plan = Plan::Patient(run.number, [moment, run.ended]);
+                let again = suite_trials::patient_run((&self.source, self.seed), plan);
+                let fails = |again: &Finished| {
+                    let same = again
+                        .cases
+                        .iter()
+                        .find(|own| own.name == case.name && own.failure.is_some());
+                    same.is_some_and(|same| {
+                        !matches!(
+                            self.system.policy.judge(same, again, rehearsal),
+                            Verdict::Tolerated(_)
+                        )
+                    })
+                };
+                if !again.as_ref().is_some_and(fails) {
+                    return Err("the system was only late");
+                }
+                format!("fails, and does so even if it waits until {recovery} after the faults")
+            }
+        };
+        if !self.is_control() {
+            self.compare_with_calm(case, run)?;
+        }
+        let company = if run.had_company {
+            ", while the suite runs twice at once"
+        } else {
+            ""
+        };
+        Ok(counterexample!(FailedTest, [], "{subject} {what}{company}:").quoting(&case.quoted()))
+    }
+
+    /// Acquits the system if the test also fails in as many runs of the suite without faults.
+    fn compare_with_calm(&mut self, case: &Case, run: &Finished) -> Result<(), &'static str> {
+        let runs = suite_trials::calm_runs((&self.source, self.seed), run.number + 1);
+        let Some(suite) = &self.suite else {
+            return Ok(());
+        };
+        let is_news = |calm: &Finished, own: &Case| {
+            own.failure.is_some() && !suite.rehearsal.is_left_out(calm.number, &own.name)
+        };
+        let mut failures = runs.iter().flat_map(|calm| {
+            calm.cases
+                .iter()
+                .filter(|own| is_news(calm, own))
+                .map(move |own| (calm, own))
+        });
+        if run.had_company && failures.clone().any(|(calm, _)| calm.had_company) {
+            return Err("two runs of the suite at once can disturb each other");
+        }
+        let Some((calm, own)) = failures.find(|(_, own)| own.name == case.name) else {
+            return Ok(());
+        };
+        let word = format!("{TEST_PREFIX}{}", case.name);
+        if !self
+            .untested
+            .iter()
+            .any(|name| *name == word || name == TESTS_PASS)
+            && self.doubts.is_empty()
+        {
+            self.doubts.push(format!(
+                "{} also fails without faults, in run {} of the suite, so its failure convicts nobody:{}\n  \
+                 If that is intended, write under [expect]: untested = [{word:?}]",
+                case.subject(),
+                calm.number + 1,
+                own.quoted()
+            ));
+        }
+        Err("it also fails without faults")
+    }
+}
