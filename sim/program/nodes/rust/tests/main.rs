@@ -15,6 +15,7 @@ mod operators;
 mod relays;
 mod scenario;
 mod stopped;
+mod suites;
 mod supervision;
 mod sweeps;
 mod systems;
@@ -72,6 +73,7 @@ fn main() -> ExitCode {
         matrix::all,
         relays::all,
         stopped::all,
+        suites::all,
         supervision::all,
         sweeps::all,
         systems::all,
