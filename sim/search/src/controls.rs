@@ -53,7 +53,13 @@ impl Controls {
         }
         let run = |index| {
             let control = NegativeControl::ALL[index as usize];
-            let scenario = source(setup, control).and_then(|source| mode.read(&source).ok());
+            // An ordinary suite fails at any broken connection, so it would seem to notice the others too.
+            let is_telling = control == NegativeControl::Freeze
+                || !setup.has_suite
+                || setup.workload.clients > 0;
+            let scenario = source(setup, control)
+                .filter(|_| is_telling)
+                .and_then(|source| mode.read(&source).ok());
             let run = scenario.map(|scenario| {
                 let options = RunOptions {
                     control: Some(control),
@@ -97,10 +103,7 @@ impl Controls {
         if runs.iter().any(|(_, run)| relies_on_guests(setup, run)) && !runs.iter().any(has_noticed)
         {
             let all = Vec::from_iter(runs.iter().map(|(control, _)| control.to_string()));
-            let is_suite = runs
-                .iter()
-                .any(|(_, run)| run.tested.of_mode.has(ClaimKind::Test));
-            let (checks, example) = match is_suite {
+            let (checks, example) = match setup.has_suite {
                 true => ("tests", "a test"),
                 false => (
                     "test commands and assertions",

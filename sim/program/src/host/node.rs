@@ -14,9 +14,21 @@ use netsplit_supervisor::{
 
 use super::recording::{Real, Recorded, Recordings};
 
+/// The processor time that a test suite may take without waiting, in which it compiles or loads its tests.
+const BUSY_SUITE_MS: u64 = 120_000;
+
 /// Clones are the same node.
 #[derive(Clone)]
 pub(crate) struct Node(Rc<RefCell<Recorded>>);
+
+/// What the class or the service of a node says of its machine.
+#[derive(Clone, Copy, Default, Hash)]
+pub(crate) struct Outfit {
+    pub(crate) memory_bytes: Option<u64>,
+    pub(crate) has_init: bool,
+    pub(crate) has_terminal: bool,
+    pub(crate) is_suite: bool,
+}
 
 /// One start of a program.
 #[derive(Hash)]
@@ -28,6 +40,7 @@ pub(super) struct Life {
     pub(super) number: u32,
     pub(super) clock: Clock,
     pub(super) is_plain: bool,
+    pub(super) outfit: Outfit,
 }
 
 /// What a step depends on.
@@ -189,6 +202,11 @@ impl Node {
                 .life(life.number)
                 .directory(&real.directory)
                 .plain(life.is_plain);
+            start.limits = start.limits.node_memory(life.outfit.memory_bytes);
+            if life.outfit.is_suite {
+                start.limits.busy_ms = BUSY_SUITE_MS;
+            }
+            (start.has_init, start.has_terminal) = (life.outfit.has_init, life.outfit.has_terminal);
             if let Some(address) = life.address {
                 start = start.network(Network::new(address));
             }

@@ -15,8 +15,6 @@ pub(crate) struct Rehearsal {
     pub(crate) took: Span,
     /// A test that passes alone, and fails while the suite runs twice at once.
     collides: Option<Case>,
-    /// Whether guests have made assertions beside it.
-    pub(crate) has_assertions: bool,
 }
 
 fn by_name(run: Option<&Finished>) -> BTreeMap<String, (usize, Case)> {
@@ -36,7 +34,7 @@ impl Rehearsal {
                 .map(|run| run.ended.since(run.started))
                 .max()
                 .unwrap_or_default(),
-            ..Rehearsal::default()
+            collides: None,
         };
         let mut together = runs.iter().skip(2).flat_map(|run| &run.cases);
         rehearsal.collides = together

@@ -18,6 +18,8 @@ const FIRST_RETRY: Span = Span::secs(1);
 pub(crate) enum Plan {
     /// They go on while the faults last, and until one passes after them.
     Test,
+    /// The same under faults that never end. A suite that hangs then has noticed them.
+    Control,
     /// One, another, and then two at once.
     Rehearsal,
     /// So many, as in a test.
@@ -244,8 +246,13 @@ impl Schedule {
     }
 
     /// The time that the suite gets without faults.
-    pub(crate) fn limit(&self) -> Span {
-        (self.recovery * PATIENCE).max(self.rehearsal.took * SLOWDOWN)
+    fn limit(&self) -> Span {
+        let patience = if self.plan == Plan::Control {
+            1
+        } else {
+            PATIENCE
+        };
+        (self.recovery * patience).max(self.rehearsal.took * SLOWDOWN)
     }
 
     /// Whether the run on a node has had that time.

@@ -118,20 +118,23 @@ fn one_off(service: &Service, suffix: &str, others: &[Service]) -> Service {
     }
 }
 
-/// Sets the variables with which pytest and gotestsum write a report, unless the suite says itself where it wants one.
-pub(crate) fn ask_for_report(words: &[String], variables: &mut Vec<(String, String)>) {
+/// Adds the variables with which Go runs tests whose results it has cached, and with which pytest and gotestsum write a report. The suite's
+/// own settings take precedence.
+pub(crate) fn add_variables(words: &[String], variables: &mut Vec<(String, String)>) {
     let texts = variables.iter().flat_map(|(name, value)| [name, value]);
-    if texts
+    let has_report = texts
         .chain(words)
-        .any(|text| text.to_lowercase().contains("junit"))
-    {
-        return;
+        .any(|text| text.to_lowercase().contains("junit"));
+    let mut add = |name: &str, word: &str| {
+        let own = variables.extract_if(.., |(own, _)| own == name).last();
+        let value = own.map_or(word.to_owned(), |(_, own)| format!("{word} {own}"));
+        variables.push((name.to_owned(), value));
+    };
+    add("GOFLAGS", "-count=1");
+    if !has_report {
+        add("PYTEST_ADDOPTS", &format!("--junitxml={REPORT}"));
+        add("GOTESTSUM_JUNITFILE", REPORT);
     }
-    let own = variables.iter().rfind(|(name, _)| name == "PYTEST_ADDOPTS");
-    let options = format!("--junitxml={REPORT} {}", own.map_or("", |(_, value)| value));
-    variables.retain(|(name, _)| name != "PYTEST_ADDOPTS");
-    variables.push(("PYTEST_ADDOPTS".to_owned(), options));
-    variables.push(("GOTESTSUM_JUNITFILE".to_owned(), REPORT.to_owned()));
 }
 
 #[cfg(test)]

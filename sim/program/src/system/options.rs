@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::date::Date;
 use crate::identity::Identity;
 use crate::suite::options::Test;
-use crate::values::Words;
+use crate::values::{Capacity, Words};
 
 /// The servers, how clients ask them, and what they guarantee.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -51,7 +51,7 @@ pub(crate) struct Options {
     pub(crate) test: Test,
     /// The model of `check` for the history that guests write to `$NETSPLIT_HISTORY`. Default: the one that its operations fit.
     pub(crate) history: String,
-    /// The classes of servers, by name; required without `compose`.
+    /// The classes of servers, by name; required without `compose`. With it, the name of a service describes that service.
     pub(crate) nodes: BTreeMap<String, Class>,
     /// Commands that the first client runs when all servers are ready, before any operation. One that fails is repeated.
     pub(crate) setup: Vec<Words>,
@@ -107,6 +107,9 @@ pub(crate) struct Class {
     /// A name under `[options.commands]`: its servers start only when that command has succeeded, as new members do. Or a class: they
     /// start when its servers are ready.
     pub(crate) starts_after: String,
+    /// The memory of each of its nodes, such as `4GiB`. Runtimes size their heaps by it, and a process may use that much, or 1GiB if
+    /// that is more. Default: the limit in the compose file.
+    pub(crate) memory: Capacity,
     /// The signal that asks it to stop.
     pub(crate) stop_signal: Signal,
     /// Whether it may exit with an error although its disk is sound. It is then restarted.
@@ -175,7 +178,7 @@ pub(crate) enum TimesFrom {
 pub(crate) struct Client {
     /// What to install if the program of the clients, or that of a command, is missing.
     pub(crate) package: String,
-    /// The class or classes whose servers are asked, if there are several.
+    /// The classes, or the services of a compose file, whose servers are asked. Required if there are several classes.
     pub(crate) asks: Words,
     /// Time after which the outcome of an operation is unknown.
     pub(crate) timeout: Span,
@@ -192,6 +195,8 @@ pub(crate) struct Client {
 pub(crate) struct Origin {
     /// The folder in which relative paths begin. Its own path begins at the file.
     pub(crate) folder: String,
+    /// `services`, if a name such as `s3` means the service of the compose file that has it, and not the third server of a class.
+    pub(crate) names: String,
 }
 
 impl Class {

@@ -34,7 +34,8 @@ pub(super) fn schedule(
         return Ok(None);
     };
     let plan = match aim {
-        Aim::Test | Aim::Control(_) => Plan::Test,
+        Aim::Test => Plan::Test,
+        Aim::Control(_) => Plan::Control,
         Aim::Suite(plan) => *plan,
         _ => return Ok(None),
     };
@@ -155,7 +156,8 @@ impl Run {
         rehearsal: &Rehearsal,
     ) -> Result<Counterexample, &'static str> {
         let (subject, recovery) = (case.subject(), self.system.options.recovery);
-        let verdict = match run.is_decisive {
+        // The servers of a control never come back.
+        let verdict = match run.is_decisive || self.is_control() {
             true => Verdict::Wrong,
             false => self.system.policy.judge(case, run, rehearsal),
         };
@@ -169,9 +171,6 @@ impl Run {
                 format!("still fails {recovery} after the faults have ended")
             }
             Verdict::Wrong => "fails".to_owned(),
-            Verdict::Impatient(_) if self.is_control() => {
-                return Err("the system may only have been late");
-            }
             Verdict::Impatient(moment) => {
                 let plan = Plan::Patient(run.number, [moment, run.ended]);
                 let again = suite_trials::patient_run((&self.source, self.seed), plan);

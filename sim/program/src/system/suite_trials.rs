@@ -30,7 +30,6 @@ struct Trial {
     runs: Vec<Finished>,
     /// What has gone wrong beside the tests.
     trouble: Option<String>,
-    has_assertions: bool,
 }
 
 fn make(source: &Source, seed: u64, plan: Plan) -> Result<Trial, String> {
@@ -47,7 +46,6 @@ fn make(source: &Source, seed: u64, plan: Plan) -> Result<Trial, String> {
             Trial {
                 name: scenario.options().test.service.clone().unwrap_or_default(),
                 runs,
-                has_assertions: shared.guests.assertions.has_lines,
                 trouble: trouble.filter(|_| shared.measured.is_none()),
             }
         },
@@ -63,7 +61,6 @@ fn rehearse(source: &Source) -> Result<Arc<Rehearsal>, Lack> {
         name,
         runs,
         trouble,
-        has_assertions,
     } = make(source, 0, Plan::Rehearsal).map_err(lack)?;
     match (runs.first(), trouble) {
         (_, Some(trouble)) => Err(lack(format!(
@@ -77,11 +74,7 @@ fn rehearse(source: &Source) -> Result<Arc<Rehearsal>, Lack> {
             ),
             never_ends: true,
         }),
-        _ => {
-            let mut rehearsal = Rehearsal::of(&name, &runs).map_err(lack)?;
-            rehearsal.has_assertions = has_assertions;
-            Ok(Arc::new(rehearsal))
-        }
+        _ => Rehearsal::of(&name, &runs).map(Arc::new).map_err(lack),
     }
 }
 

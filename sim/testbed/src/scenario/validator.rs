@@ -168,6 +168,7 @@ impl<'a> Validator<'a> {
             survives: Vec::new(),
             inputs: std::collections::BTreeMap::new(),
             drivers: 0,
+            has_suite: false,
             spares_drivers: false,
             calm: self.recovery_scope(file.heal.as_ref())?,
             network,
@@ -182,6 +183,7 @@ impl<'a> Validator<'a> {
             contract,
             source: self.source.clone(),
             servers: self.servers.clone(),
+            services: self.mode.services.clone(),
             zones: self.zones.clone(),
             warnings: self.warnings.take(),
         };
@@ -417,7 +419,17 @@ impl<'a> Validator<'a> {
             }
             Ok(name.clone().into())
         };
-        names.get_ref().0.iter().map(checked).collect()
+        let mut untested = Vec::new();
+        for name in &names.get_ref().0 {
+            match self.containers(name) {
+                Some(nodes) => {
+                    untested.extend(nodes.iter().map(|node| Name::from(node.to_string())));
+                    untested.extend(checked(name).ok().filter(|_| known.contains(&&**name)));
+                }
+                None => untested.push(checked(name)?),
+            }
+        }
+        Ok(untested)
     }
 
     fn among(

@@ -121,7 +121,9 @@ pub struct Setup {
     pub start_seed: Option<u64>,
     /// How many of its last servers only drive the others. Faults count them among the clients.
     pub drivers: usize,
-    /// Whether the links of those are struck only by faults that name them.
+    /// Whether those run a test suite.
+    pub has_suite: bool,
+    /// Whether their links are struck only by faults that name them.
     pub spares_drivers: bool,
     /// Whether the history is checked while a run goes on, and a violation ends it.
     pub ends_at_violation: bool,
@@ -129,6 +131,8 @@ pub struct Setup {
     pub survives: Vec<String>,
     /// A hash of each variable and mounted file that its runs depend on, by a description such as "the variable `TAG`".
     pub inputs: std::collections::BTreeMap<String, String>,
+    /// The services of its compose file.
+    pub services: crate::services::Services,
     /// Placement of nodes.
     pub zones: Zones,
     /// Links.

@@ -14,6 +14,7 @@ mod misbehaviour;
 mod operators;
 mod relays;
 mod scenario;
+mod service_names;
 mod stopped;
 mod suites;
 mod supervision;
@@ -72,6 +73,7 @@ fn main() -> ExitCode {
         last_write_wins::all,
         matrix::all,
         relays::all,
+        service_names::all,
         stopped::all,
         suites::all,
         supervision::all,

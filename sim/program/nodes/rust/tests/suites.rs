@@ -114,7 +114,7 @@ fn test_that_still_fails_after_the_faults_always_counts() {
 }
 
 fn connections_of_the_tests_are_struck_only_on_request() {
-    let clog = "{ at = '0s', for = '5s', clog = 'api' }";
+    let clog = "{ at = '0s', for = '5s', clog = { to = 'api' } }";
     let has_ended_under_faults = |choice| {
         let printed = application("", "ignores_errors", clog, choice).expect(
             "replay test.toml --trace",
@@ -200,7 +200,7 @@ fn suite_can_be_named_or_be_behind_a_profile() {
 }
 
 fn failure_of_a_sweep_shrinks_and_replays() {
-    let folder = application("forgets", "polls", "", "");
+    let folder = application("forgets", "polls", "", "survives = ['crash']");
     folder.expect(
         "sweep test.toml --seeds 0..12 --json found.jsonl",
         1,
