@@ -48,6 +48,8 @@ pub(crate) struct Service {
     pub(crate) has_init: bool,
     pub(crate) has_terminal: bool,
     pub(crate) replicas: u32,
+    /// Whether it is a container in which the test suite runs.
+    pub(crate) is_suite: bool,
     /// It runs only if one of these is active, or if it has none.
     pub(crate) profiles: Vec<String>,
     /// The most bytes of memory that it may use.

@@ -4,6 +4,7 @@ use std::cell::RefCell;
 use std::hash::Hash;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddrV4};
+use std::path::PathBuf;
 use std::rc::Rc;
 
 use netsplit_supervisor::{
@@ -13,6 +14,9 @@ use netsplit_supervisor::{
 
 use super::recording::{Real, Recorded, Recordings};
 use super::shared_disk::Plan;
+
+/// The processor time that a test suite may take without waiting, in which it compiles or loads its tests.
+const BUSY_SUITE_MS: u64 = 120_000;
 
 /// Clones are the same node.
 #[derive(Clone)]
@@ -29,6 +33,7 @@ pub(crate) struct Outfit {
     pub(crate) memory_bytes: Option<u64>,
     pub(crate) has_init: bool,
     pub(crate) has_terminal: bool,
+    pub(crate) is_suite: bool,
 }
 
 /// One start of a program.
@@ -205,6 +210,21 @@ impl Node {
         })
     }
 
+    /// The texts of those of these files that its guests have written.
+    pub(super) fn read_files(&self, paths: Vec<PathBuf>) -> Vec<String> {
+        self.call(paths, |real, paths| {
+            let read = |path: &PathBuf| {
+                let real = real
+                    .directory
+                    .path()
+                    .ok()?
+                    .join(path.strip_prefix("/").ok()?);
+                Some(String::from_utf8_lossy(&std::fs::read(real).ok()?).into_owned())
+            };
+            paths.iter().filter_map(read).collect()
+        })
+    }
+
     /// Whether it has behaved otherwise than in an earlier run, in the same situation.
     pub(super) fn has_differed(&self) -> bool {
         self.recorded.borrow().has_differed
@@ -217,6 +237,9 @@ impl Node {
                 .directory(&real.directory)
                 .plain(life.is_plain);
             start.limits = start.limits.node_memory(life.outfit.memory_bytes);
+            if life.outfit.is_suite {
+                start.limits.busy_ms = BUSY_SUITE_MS;
+            }
             (start.has_init, start.has_terminal) = (life.outfit.has_init, life.outfit.has_terminal);
             if let Some(address) = life.address {
                 start = start.network(Network::new(address));

@@ -39,6 +39,7 @@ fn outfit(system: &Description, id: NodeId) -> Outfit {
             .or(service.and_then(|service| service.memory_limit)),
         has_init: service.is_some_and(|service| service.has_init),
         has_terminal: service.is_some_and(|service| service.has_terminal),
+        is_suite: service.is_some_and(|service| service.is_suite),
     }
 }
 
