@@ -213,15 +213,12 @@ impl Node {
     /// The texts of those of these files that its guests have written.
     pub(super) fn read_files(&self, paths: Vec<PathBuf>) -> Vec<String> {
         self.call(paths, |real, paths| {
-            let read = |path: &PathBuf| {
-                let real = real
-                    .directory
-                    .path()
-                    .ok()?
-                    .join(path.strip_prefix("/").ok()?);
-                Some(String::from_utf8_lossy(&std::fs::read(real).ok()?).into_owned())
-            };
-            paths.iter().filter_map(read).collect()
+            let files = paths
+                .iter()
+                .filter_map(|path| real.directory.read_file(path).ok());
+            files
+                .map(|bytes| String::from_utf8_lossy(&bytes).into_owned())
+                .collect()
         })
     }
 
