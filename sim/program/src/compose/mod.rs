@@ -27,6 +27,7 @@ mod scope;
 mod secrets;
 mod selection;
 mod service;
+mod sharing;
 mod variables;
 mod yaml;
 
@@ -100,9 +101,8 @@ impl Project {
             inactive,
         };
         project.add_links()?;
-        project.check_volumes()?;
         project.check_dependencies()?;
-        project.find_shared_mounts();
+        project.share_mounts()?;
         Ok(project)
     }
 

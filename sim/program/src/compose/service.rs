@@ -17,7 +17,7 @@ const PASSED_OVER: &str = "annotations attach blkio_config cap_add cap_drop cgro
     cpu_quota cpu_rt_period cpu_rt_runtime cpu_shares cpus cpuset credential_spec develop device_cgroup_rules dns dns_opt dns_search \
     domainname expose group_add isolation label_file labels logging mac_address mem_reservation mem_swappiness memswap_limit \
     oom_kill_disable oom_score_adj pids_limit platform ports privileged pull_policy pull_refresh_after read_only runtime security_opt \
-    shm_size stdin_open storage_opt sysctls ulimits userns_mode uts volume_driver";
+    stdin_open sysctls ulimits userns_mode uts volume_driver";
 /// The keys that give a container something of the host or of another container. Most programs run without it.
 const UNSIMULATED: [&str; 7] = [
     "devices",
@@ -31,7 +31,7 @@ const UNSIMULATED: [&str; 7] = [
 /// The other keys, for the message about an unknown one.
 const SIMULATED: &str = "build command configs container_name depends_on deploy entrypoint env_file environment extends extra_hosts \
     healthcheck hostname image init links mem_limit network_mode networks post_start pre_start pre_stop profiles restart scale secrets \
-    stop_grace_period stop_signal tmpfs tty user volumes volumes_from working_dir";
+    shm_size stop_grace_period stop_signal storage_opt tmpfs tty user volumes volumes_from working_dir";
 
 const MOST_REPLICAS: u32 = 250;
 
@@ -129,11 +129,8 @@ impl Reader<'_> {
             "container_name" => service.names.extend(self.unless_empty()?),
             "networks" => self.read_networks(service)?,
             "extra_hosts" => self.read_extra_hosts(service),
-            "volumes" | "tmpfs" | "secrets" | "configs" => {
-                for item in listed(value) {
-                    self.add_mount(item, service)?;
-                }
-            }
+            "volumes" | "volumes_from" | "tmpfs" | "secrets" | "configs" | "shm_size"
+            | "storage_opt" => self.read_storage(service)?,
             "depends_on" => service.depends_on.extend(self.dependencies()?),
             "links" => {
                 let linked = listed(value)

@@ -4,6 +4,7 @@ use std::cell::RefCell;
 use std::hash::Hash;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddrV4};
+use std::path::PathBuf;
 use std::rc::Rc;
 
 use netsplit_supervisor::{
@@ -12,10 +13,19 @@ use netsplit_supervisor::{
 };
 
 use super::recording::{Real, Recorded, Recordings};
+use super::shared_disk::Plan;
+
+/// The processor time that a test suite may take without waiting, in which it compiles or loads its tests.
+const BUSY_SUITE_MS: u64 = 120_000;
 
 /// Clones are the same node.
 #[derive(Clone)]
-pub(crate) struct Node(Rc<RefCell<Recorded>>);
+pub(crate) struct Node {
+    /// Nodes that share a storage have the same.
+    recorded: Rc<RefCell<Recorded>>,
+    /// Its number among those.
+    number: usize,
+}
 
 /// What the class or the service of a node says of its machine.
 #[derive(Clone, Copy, Default, Hash)]
@@ -23,6 +33,7 @@ pub(crate) struct Outfit {
     pub(crate) memory_bytes: Option<u64>,
     pub(crate) has_init: bool,
     pub(crate) has_terminal: bool,
+    pub(crate) is_suite: bool,
 }
 
 /// One start of a program.
@@ -142,11 +153,37 @@ fn step(real: &mut Real, turn: &Turn) -> Option<Stepped> {
 impl Node {
     /// One with an empty directory, on a disk or not.
     pub(crate) fn new(recordings: Option<Rc<Recordings>>, has_disk: bool) -> Node {
-        let node = Node(Rc::new(RefCell::new(Recorded::new(recordings))));
+        let node = Node {
+            recorded: Rc::new(RefCell::new(Recorded::new(recordings))),
+            number: 0,
+        };
         if has_disk {
             node.call((), |real, ()| real.directory = Directory::with_disk());
         }
         node
+    }
+
+    /// The nodes of a shared storage, each with an empty directory on a disk.
+    pub(super) fn sharing(
+        recordings: Option<Rc<Recordings>>,
+        plan: Plan,
+    ) -> Result<Vec<Node>, String> {
+        let (first, numbers) = (Node::new(recordings, false), 0..plan.sharers.len());
+        first.call(plan, |real, plan| {
+            let storage = spoiling(real, plan.make())?;
+            for sharer in &plan.sharers {
+                real.select(sharer.number);
+                real.directory = Directory::with_disk();
+                real.directory.share(&storage, *sharer);
+            }
+            Ok::<(), String>(())
+        })?;
+        Ok(numbers
+            .map(|number| Node {
+                number,
+                ..first.clone()
+            })
+            .collect())
     }
 
     pub(super) fn call<A: Hash + 'static, R: Clone + PartialEq + 'static>(
@@ -154,7 +191,9 @@ impl Node {
         arguments: A,
         work: fn(&mut Real, &A) -> R,
     ) -> R {
-        self.0.borrow_mut().call(arguments, work)
+        self.recorded
+            .borrow_mut()
+            .call(self.number, arguments, work)
     }
 
     /// Does something to its files that this machine may refuse.
@@ -171,9 +210,21 @@ impl Node {
         })
     }
 
+    /// The texts of those of these files that its guests have written.
+    pub(super) fn read_files(&self, paths: Vec<PathBuf>) -> Vec<String> {
+        self.call(paths, |real, paths| {
+            let files = paths
+                .iter()
+                .filter_map(|path| real.directory.read_file(path).ok());
+            files
+                .map(|bytes| String::from_utf8_lossy(&bytes).into_owned())
+                .collect()
+        })
+    }
+
     /// Whether it has behaved otherwise than in an earlier run, in the same situation.
     pub(super) fn has_differed(&self) -> bool {
-        self.0.borrow().has_differed
+        self.recorded.borrow().has_differed
     }
 
     pub(super) fn start(&self, life: Life) -> Result<(), String> {
@@ -183,6 +234,9 @@ impl Node {
                 .directory(&real.directory)
                 .plain(life.is_plain);
             start.limits = start.limits.node_memory(life.outfit.memory_bytes);
+            if life.outfit.is_suite {
+                start.limits.busy_ms = BUSY_SUITE_MS;
+            }
             (start.has_init, start.has_terminal) = (life.outfit.has_init, life.outfit.has_terminal);
             if let Some(address) = life.address {
                 start = start.network(Network::new(address));
@@ -202,9 +256,11 @@ impl Node {
         });
     }
 
-    /// Keeps a copy of it as it is now, from which other runs can go on.
+    /// Keeps a copy of it as it is now, from which other runs can go on. The first node of a shared storage does that for all.
     pub(crate) fn keep(&self) {
-        self.0.borrow().keep();
+        if self.number == 0 {
+            self.recorded.borrow().keep();
+        }
     }
 
     /// Ends what many runs have in common, and goes on with a seed of its own.

@@ -6,6 +6,8 @@ mod exit;
 mod harness;
 mod hooks;
 mod operations;
+mod sharing;
+mod suite;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -24,6 +26,7 @@ use self::exit::backoff;
 use self::harness::{POLL_INTERVAL, RunningTest};
 use self::hooks::Hooks;
 pub(crate) use self::hooks::PostStart;
+use self::suite::SuiteOutput;
 use super::hosted::{Hosted, clock};
 use super::links::{Links, Owner};
 use super::sockets;
@@ -74,11 +77,16 @@ pub(crate) struct Server {
     tests: BTreeMap<CommandId, RunningTest>,
     health_check: Option<CommandId>,
     failed_health_checks: u64,
+    suite_output: SuiteOutput,
+    /// Whether its guest has missed a step, since it had to stand still.
+    was_held: bool,
     hooks: Option<Hooks>,
     /// Whether it has listened in this life.
     has_listened: bool,
     /// Whether its disk has refused a write or a sync in this life.
     has_disk_error: bool,
+    /// Whether a step is planned for what another node has done on its shared disk.
+    is_woken: bool,
     symptoms: Symptoms,
     draws: Stream,
 }
@@ -90,7 +98,7 @@ impl Server {
 
     /// What keeps the test commands from their end, if anything does.
     pub(crate) fn unfinished_tests(&self) -> Option<String> {
-        self.shared.borrow().composer.as_ref()?.unfinished()
+        self.shared.borrow().unfinished_tests()
     }
 
     pub(crate) fn is_starting(&self) -> bool {
@@ -104,10 +112,7 @@ impl Server {
 
     /// Brings the files up to date, and returns the index of the first command to run.
     fn prepare_disk(&mut self, run: &mut Run, out: &mut Outbox<System>) -> Result<usize, String> {
-        let mut storage = run
-            .storages
-            .remove(&self.me)
-            .unwrap_or_else(|| Storage::new(run.guests.recordings.clone()));
+        let mut storage = Storage::take(run, self.me)?;
         storage.catch_up(*out.host(), &mut self.draws)?;
         if self.system.options.file_system == FileSystem::Ext4 {
             storage
@@ -142,8 +147,12 @@ impl Server {
             ));
         }
         if is_server {
-            out.note(STARTS);
-            self.await_health(out);
+            if self.is_suite() {
+                self.phase = Phase::Ready;
+            } else {
+                out.note(STARTS);
+                self.await_health(out);
+            }
             if let Some(version) = &self.installation.version {
                 trace_note(format_args!("has the version {}", printable(version, 200)));
             }
@@ -175,6 +184,7 @@ impl Server {
             Input::Fired(Timer::Poll) => return self.poll(run, out),
             Input::Fired(Timer::Health) => return self.check_health(run, out),
             Input::Fired(Timer::Kill) => self.kill_after_grace(),
+            Input::Fired(Timer::SharedDisk) => self.is_woken = false,
             Input::Fired(Timer::Hook) => self.start_hook(run, out),
             Input::Fired(_) => {
                 if let Phase::Waiting(first) = self.phase {
@@ -212,6 +222,7 @@ impl Server {
                 let Some((guest, (_, arrival))) = guest.zip(arrival) else {
                     return is_admitted;
                 };
+                self.note_arrival(run, &arrival);
                 guest.deliver(arrival, clock(now));
             }
         }
@@ -227,6 +238,7 @@ impl Server {
             storage.follow(*out.host());
         }
         let mut output = sockets::step(run, (hosted, Owner::Main), &self.links, now, out);
+        self.note_step(run, &output);
         let accesses = std::mem::take(&mut output.accesses);
         let refused = run
             .storages
@@ -234,6 +246,7 @@ impl Server {
             .and_then(|it| it.report(accesses, out));
         self.links.depart(run, Owner::Main, output.departures, out);
         self.has_disk_error |= refused.is_some();
+        self.tell_sharers(run);
         for (stream, bytes) in [output.stdout, output.stderr].into_iter().enumerate() {
             self.read_log(run, stream, bytes, output.ending.is_some(), out);
         }
@@ -245,6 +258,9 @@ impl Server {
                 .hosted
                 .iter()
                 .any(|hosted| !hosted.node.listening_ports().is_empty());
+            if self.has_listened {
+                run.discovery.on_listening(&self.system, self.me);
+            }
         }
         if self.is_listening() {
             self.become_ready(run, out);
@@ -351,6 +367,8 @@ impl Process for Server {
             tests: BTreeMap::new(),
             health_check: None,
             failed_health_checks: 0,
+            suite_output: SuiteOutput::default(),
+            was_held: false,
             hooks: None,
             has_listened: false,
             phase: Phase::Starting(0),
@@ -360,11 +378,16 @@ impl Process for Server {
             role: None,
             is_asked_to_stop: false,
             has_disk_error: false,
+            is_woken: false,
             symptoms: Symptoms::default(),
             draws,
         };
         server.follow_address(run, out);
         match server.prepare_disk(run, out) {
+            Ok(_) if server.is_suite() => {
+                server.phase = Phase::Left;
+                run.on_ready(me);
+            }
             Ok(_) if run.completed.contains(&me) => server.phase = Phase::Left,
             Ok(first) if run.is_waiting(me) => server.phase = Phase::Waiting(first),
             Ok(first) => server.phase = Phase::Starting(first),
@@ -393,8 +416,11 @@ impl Process for Server {
             &mut *shared.borrow_mut(),
             self.system.options.date.shift(now),
         );
-        if self.take(run, now, input, out) {
-            self.run_guest(run, now, out);
+        self.follow_shared_disk(run, out);
+        let (now, is_held) = self.own_time(run, now);
+        match self.take(run, now, input, out) {
+            true if !is_held => self.run_guest(run, now, out),
+            _ => self.was_held |= is_held,
         }
     }
 
@@ -404,6 +430,10 @@ impl Process for Server {
             &mut *shared.borrow_mut(),
             self.system.options.date.shift(now),
         );
+        if event == MachineEvent::SharedDisk {
+            return self.on_shared_disk(out);
+        }
+        self.follow_shared_disk(run, out);
         self.operate(run, event, out);
         self.run_guest(run, now, out);
     }
@@ -412,7 +442,8 @@ impl Process for Server {
 impl Drop for Server {
     fn drop(&mut self) {
         // A panic may have interrupted a step.
-        let Ok(mut run) = self.shared.try_borrow_mut() else {
+        let shared = self.shared.clone();
+        let Ok(mut run) = shared.try_borrow_mut() else {
             return;
         };
         // A container may exit until those that it needs have started.
@@ -422,15 +453,14 @@ impl Drop for Server {
         if !run.completed.contains(&self.me) {
             run.unready.insert(self.me);
         }
-        run.composer
-            .iter_mut()
-            .for_each(|composer| composer.on_down(self.me));
+        run.on_down(self.me);
         if let Some(hosted) = self.hosted.take() {
             let (me, ports) = (
                 self.me,
                 self.is_starting().then(|| hosted.node.listening_ports()),
             );
             let log = hosted.retire(&mut run.guests);
+            self.tell_sharers(&mut run);
             if let Some(ports) = ports {
                 let why = self
                     .symptoms

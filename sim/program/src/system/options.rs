@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::date::Date;
 use crate::identity::Identity;
+use crate::suite::options::Test;
 use crate::values::{Capacity, Words};
 
 /// The servers, how clients ask them, and what they guarantee.
@@ -44,6 +45,8 @@ pub(crate) struct Options {
     pub(crate) file_system: FileSystem,
     /// What the clocks show at the start, in UTC: a time, or a day, which begins at 23:00.
     pub(crate) date: Date,
+    /// The service of the compose file that runs a test suite, and which of its failures count.
+    pub(crate) test: Test,
     /// A compose file. Its services are the servers, in a class for each image, and `nodes` follows from it. It gets its override file as
     /// under `docker compose up`. A list names all files, as `-f` does.
     pub(crate) compose: Words,
@@ -112,6 +115,8 @@ pub(crate) struct Class {
     /// The memory of each of its nodes, such as `4GiB`. Runtimes size their heaps by it, and a process may use that much, or 1GiB if
     /// that is more. Default: the limit in the compose file.
     pub(crate) memory: Capacity,
+    /// What the files of each of its nodes may take, such as `8GiB`. Holes take nothing. Default: 1GiB, and the sizes in the compose file.
+    pub(crate) disk: Capacity,
     /// The signal that asks it to stop.
     pub(crate) stop_signal: Signal,
     /// Whether it may exit with an error although its disk is sound. It is then restarted.
@@ -256,6 +261,7 @@ impl Default for Options {
             convergence: Span::secs(10),
             file_system: FileSystem::Posix,
             date: Date::DEFAULT,
+            test: Test::default(),
             compose: Words::default(),
             profiles: Words::default(),
             env_files: Words::default(),

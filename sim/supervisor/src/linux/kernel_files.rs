@@ -19,7 +19,6 @@ pub(super) const RESIDENT_BYTES: u64 = 32 << 20;
 /// The unit of times in `/proc`.
 const TICK: u64 = 10 * MILLISECOND;
 
-const MOUNTS: &str = "/dev/sda / ext4 rw 0 0\nproc /proc proc rw 0 0\n";
 const PROCESSOR: &str = "processor\t: 0\nvendor_id\t: netsplit\nmodel name\t: Simulated processor\ncpu MHz\t\t: 2000.000\n\
     physical id\t: 0\nsiblings\t: 1\ncore id\t\t: 0\ncpu cores\t: 1\nflags\t\t: fpu tsc cx8 cmov mmx fxsr sse sse2 lm\n\n";
 
@@ -55,7 +54,7 @@ const OF_MACHINE: &[(&str, Text)] = &[
 ];
 
 fn mounts(machine: &Machine) -> String {
-    machine.with_cgroup(MOUNTS, cgroup::MOUNT)
+    machine.with_cgroup(&machine.overlay.mounts_text(), cgroup::MOUNT)
 }
 
 fn memory(machine: &Machine) -> String {
@@ -142,9 +141,7 @@ impl Machine {
             "comm" => format!("{name}\n"),
             "cgroup" if self.has_cgroup() => "0::/\n".into(),
             "mounts" => mounts(self),
-            "mountinfo" => {
-                self.with_cgroup("1 1 0:1 / / rw - ext4 /dev/sda rw\n", cgroup::MOUNT_INFO)
-            }
+            "mountinfo" => self.with_cgroup(&self.overlay.mountinfo_text(), cgroup::MOUNT_INFO),
             "stat" => format!(
                 "{id} ({name}) S {parent} {group} {group} 0 -1 0 0 0 0 0 0 0 0 0 20 0 {threads} 0 0 {RESIDENT_BYTES} {pages} {}{}\n",
                 libc::RLIM_INFINITY,

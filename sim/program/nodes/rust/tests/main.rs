@@ -17,6 +17,8 @@ mod relays;
 mod scenario;
 mod service_names;
 mod stopped;
+mod storage;
+mod suites;
 mod supervision;
 mod sweeps;
 mod systems;
@@ -76,6 +78,8 @@ fn main() -> ExitCode {
         relays::all,
         service_names::all,
         stopped::all,
+        storage::all,
+        suites::all,
         supervision::all,
         sweeps::all,
         systems::all,
