@@ -93,7 +93,7 @@ pub use guest::{CommandId, Guest, HISTORY_FILE, Pace, SDK_FILE, Step};
 pub use network::{Arrival, ConnectionId, Departure, Hosts, Network, Segment, WINDOW_BYTES};
 pub use program::{Identity, Program};
 pub use report::Report;
-pub use root::{MountKind, MountPoint, Root, RootedCommand};
+pub use root::{Attributes, MountKind, MountPoint, Root, RootedCommand};
 pub use sharing::{SharedNews, Sharer};
 pub use snapshot::Snapshot;
 pub use start::{Clock, Limits, Start};

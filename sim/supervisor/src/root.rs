@@ -1,7 +1,9 @@
 //! A folder that takes the place of the machine's files.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 /// What the guests of a [`Directory`](crate::Directory) see in place of the machine's files, as in a container. They never change it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -14,6 +16,17 @@ pub struct Root {
     pub points: Vec<MountPoint>,
     /// The size of the file system around them, if that has one.
     pub size_bytes: Option<u64>,
+    /// What guests see of some of its files, by the device and the inode of each real file.
+    pub attributes: Arc<BTreeMap<(u64, u64), Attributes>>,
+}
+
+/// What a file of an image has, and its copy on the machine cannot or must not have, such as the bit setuid.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct Attributes {
+    /// Its kind and its permissions. The real file of a named pipe is an empty regular one.
+    pub mode: u32,
+    /// The number of its names.
+    pub links: u64,
 }
 
 /// A file system with a device number of its own.
@@ -65,6 +78,7 @@ impl Root {
             folder,
             mounts: Vec::new(),
             points: Vec::new(),
+            attributes: Arc::default(),
             size_bytes: None,
         }
     }

@@ -48,6 +48,8 @@ const MOST_BINDS: usize = 2000;
 pub(crate) struct Project {
     file: File,
     selection: Selection,
+    /// Says which files it is made of, if the user has not named them all.
+    pub(crate) note: Option<String>,
     pub(crate) name: String,
     pub(crate) services: Vec<Service>,
     /// The names of the services that do not run, since none of their profiles is active.
@@ -62,7 +64,8 @@ impl Project {
         wanted: Option<&str>,
         missing: impl Fn(String) -> ScenarioError,
     ) -> Result<Project, ScenarioError> {
-        let mut selection = selection.into();
+        let given = selection.into();
+        let mut selection = given.clone();
         let file = loader::load(&mut selection, &missing)?;
         let (mut services, inactive) = profiles::read_active(&file, &selection.profiles, wanted)?;
         services.retain(|service| service.replicas > 0);
@@ -96,6 +99,7 @@ impl Project {
         let mut project = Project {
             name: file.project.clone(),
             file,
+            note: selection.note(&given),
             selection,
             services,
             inactive,

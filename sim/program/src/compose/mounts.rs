@@ -42,13 +42,20 @@ impl Reader<'_> {
             "shm_size" => service.shm_bytes = self.size(self.value)?,
             "storage_opt" => service.root_bytes = self.size(&self.value["size"])?,
             key => {
-                for item in listed(self.value) {
-                    match key {
-                        "volumes_from" => service.volumes_from.push(self.lender(item)?),
-                        "volumes" => self.add_mount(self.volume(item)?, service)?,
-                        "tmpfs" => self.add_mount(self.tmpfs(item)?, service)?,
-                        _ => self.add_secret(item, service)?,
-                    }
+                for (index, item) in listed(self.value).iter().enumerate() {
+                    let added = match key {
+                        "volumes_from" => self
+                            .lender(item)
+                            .map(|lender| service.volumes_from.push(lender)),
+                        "volumes" => self
+                            .volume(item)
+                            .and_then(|mount| self.add_mount(mount, service)),
+                        "tmpfs" => self
+                            .tmpfs(item)
+                            .and_then(|mount| self.add_mount(mount, service)),
+                        _ => self.add_secret(item, service),
+                    };
+                    added.map_err(|error| self.file.at_part(error, &self.path, index))?;
                 }
             }
         }
@@ -81,17 +88,8 @@ impl Reader<'_> {
         self.size(&size.map_or(Value::Null, Value::from))
     }
 
-    /// A truth value, which is a string if it comes from a variable.
     fn switch(&self, value: &Value, key: &str) -> Result<Option<bool>, ScenarioError> {
-        match text_of(&value[key])
-            .map(|text| text.to_ascii_lowercase())
-            .as_deref()
-        {
-            None if value[key].is_null() => Ok(None),
-            Some("true" | "yes" | "y" | "on") => Ok(Some(true)),
-            Some("false" | "no" | "n" | "off") => Ok(Some(false)),
-            _ => Err(self.invalid(format!("write true or false as `{key}`"))),
-        }
+        self.typed(&value[key], &format!("write true or false as `{key}`"))
     }
 
     /// An item of `volumes_from`: the other service, and whether its mounts are only read here.

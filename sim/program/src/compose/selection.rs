@@ -76,6 +76,18 @@ impl Selection {
         Ok(())
     }
 
+    /// Tells the user of the files that were added to those of `given`.
+    pub(super) fn note(&self, given: &Selection) -> Option<String> {
+        let names = self
+            .files
+            .iter()
+            .map(|path| format!("`{}`", path.display()));
+        (self.files.len() > given.files.len()).then(|| {
+            let names = crate::text::joined(names, ", ");
+            format!("As under `docker compose up`, the project is merged from {names}. With -f you name the files yourself.")
+        })
+    }
+
     /// Adds the files that go with a single one: the others of `COMPOSE_FILE` if that names it, or else its override file.
     pub(super) fn complete(&mut self, file: &File) {
         if std::mem::replace(&mut self.is_complete, true) {

@@ -107,7 +107,10 @@ impl Files {
     /// The files of an image with the mounts of a service.
     pub(crate) fn of(image: &Image, service: &Service) -> io::Result<Files> {
         let mut files = Files {
-            root: Root::new(image.folder.clone()),
+            root: Root {
+                attributes: image.attributes.clone(),
+                ..Root::new(image.folder.clone())
+            },
             volumes: Vec::new(),
             folders: vec![
                 ("/tmp".into(), 0o1777),

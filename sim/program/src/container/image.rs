@@ -10,11 +10,12 @@ use std::{env, fs, io};
 use netsplit::SortedMap;
 use netsplit::sorted::SharedSort;
 use netsplit_format::source::shell_word;
-use netsplit_supervisor::Program;
+use netsplit_supervisor::{Program, Root};
 use serde::Deserialize;
 use sha2::{Digest, Sha256};
 
 use super::archive::{Archive, Listed};
+use super::attributes::{self, ByInode};
 use super::cache::{self, Draft};
 use super::health::HealthSettings;
 use super::layers::{Unpacker, hex};
@@ -38,6 +39,7 @@ pub(crate) struct Image {
     /// The SHA-256 of its configuration, which has those of its layers.
     pub(crate) digest: String,
     pub(crate) config: Config,
+    pub(super) attributes: Arc<ByInode>,
 }
 
 /// How an image is to run, by the OCI's specification and Docker's additions.
@@ -115,6 +117,11 @@ pub(crate) fn engine() -> &'static str {
 /// Whether the name of an image can only be a path.
 pub(crate) fn is_path(name: &str) -> bool {
     name.starts_with(['.', '/'])
+}
+
+/// The folder of an image in the cache. The number rises whenever layers are unpacked to other files.
+fn place_in(cache: &Path, digest: &str) -> PathBuf {
+    cache.join(format!("{digest}-2"))
 }
 
 /// The error of a full cache says which folder that is.
@@ -235,6 +242,7 @@ impl Image {
             folder,
             digest: hex(digest),
             config: Config::default(),
+            attributes: Arc::default(),
         })
     }
 
@@ -277,13 +285,16 @@ impl Image {
     }
 
     fn cached(digest: String) -> io::Result<Image> {
-        let folder = cache::folder()?.join(&digest);
+        let folder = place_in(&cache::folder()?, &digest);
         let read = || {
-            io::Result::Ok(serde_json::from_slice(&fs::read(
-                folder.join("config.json"),
-            )?)?)
+            let file: ConfigFile = serde_json::from_slice(&fs::read(folder.join("config.json"))?)?;
+            let modes = serde_json::from_slice(&fs::read(folder.join(attributes::LIST))?)?;
+            io::Result::Ok((
+                file,
+                attributes::find(&Root::new(folder.join("root")), modes)?,
+            ))
         };
-        let file: ConfigFile = read().map_err(|error| {
+        let (file, attributes) = read().map_err(|error| {
             cache::at(
                 format!("its copy {} is damaged, so delete that", folder.display()),
                 &error,
@@ -293,6 +304,7 @@ impl Image {
             folder: folder.join("root"),
             digest,
             config: file.config.unwrap_or_default(),
+            attributes: Arc::new(attributes),
         })
     }
 
@@ -312,7 +324,7 @@ impl Image {
             )));
         }
         let cache = cache::folder()?;
-        let place = cache.join(&digest);
+        let place = place_in(&cache, &digest);
         let unpack = || {
             let draft = Draft::new(&cache)?;
             fs::create_dir(draft.path().join("root"))?;
@@ -335,6 +347,10 @@ impl Image {
                 ));
             }
             fs::write(draft.path().join("config.json"), &bytes)?;
+            fs::write(
+                draft.path().join(attributes::LIST),
+                serde_json::to_vec(&unpacker.finish())?,
+            )?;
             fs::rename(draft.path(), &place).or_else(|error| place.exists().ok_or(error))
         };
         if !place.exists() {

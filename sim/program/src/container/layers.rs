@@ -8,12 +8,13 @@ use std::fs;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
-use netsplit::SortedSet;
+use netsplit::{SortedMap, SortedSet};
 use netsplit_supervisor::Root;
 use sha2::{Digest, Sha256};
 use tar::{Entry, EntryType};
 
 use super::archive::decompressed;
+use super::attributes::{FILE, FOLDER, Modes, PIPE};
 use super::files::LONGEST_PATH;
 use super::sparse::Sparse;
 use super::{cache, resolve};
@@ -100,6 +101,8 @@ pub(super) struct Unpacker {
     entries: u64,
     /// What the present layer has made, with the folders above. Its whiteouts hide only what lies below it.
     made: SortedSet<PathBuf>,
+    /// The files whose real mode is another, and the hard links.
+    modes: SortedMap<PathBuf, Option<u32>>,
 }
 
 impl Unpacker {
@@ -110,6 +113,7 @@ impl Unpacker {
             bytes: 0,
             entries: 0,
             made: SortedSet::new(),
+            modes: SortedMap::new(),
         })
     }
 
@@ -144,6 +148,27 @@ impl Unpacker {
         let (mut rest, _) = archive.into_inner().0.into_inner();
         io::copy(&mut rest, &mut io::sink())?;
         Ok(format!("sha256:{}", hex(rest.1)))
+    }
+
+    /// The modes that its files lack. Those of files that a later layer has removed are left out.
+    pub(super) fn finish(self) -> Modes {
+        let is_there = |path: &PathBuf| {
+            self.place(path)
+                .is_ok_and(|place| place.as_ref() == Some(path))
+                && fs::symlink_metadata(self.root.real_path(path)).is_ok()
+        };
+        let listed = self.modes.iter().filter(|(path, _)| is_there(path));
+        listed.map(|(path, mode)| (path.into(), *mode)).collect()
+    }
+
+    /// Gives a new file its mode, as far as that is safe: the user who unpacks it must be able to read and to remove all of it, and
+    /// nobody may run it as that user.
+    fn set_mode(&mut self, path: &Path, kind: u32, mode: u32) -> io::Result<()> {
+        let real = mode & 0o1777 | if kind == FOLDER { 0o700 } else { 0o400 };
+        if real != mode || kind == PIPE {
+            self.modes.insert(path.to_owned(), Some(kind | mode));
+        }
+        permit(&self.root.real_path(path), real)
     }
 
     /// Counts an entry of this size.
@@ -201,15 +226,22 @@ impl Unpacker {
         if !kind.is_dir() || fs::symlink_metadata(&real).is_ok_and(|old| !old.is_dir()) {
             remove(&real)?;
         }
-        // The user who unpacks it must be able to read and to remove all of it.
-        let mode = entry.header().mode()? & 0o1777;
+        self.modes.remove(&path);
+        let mode = entry.header().mode()? & 0o7777;
         match kind {
             EntryType::Directory => {
-                fs::create_dir_all(&real).and_then(|()| permit(&real, mode | 0o700))?
+                fs::create_dir_all(&real).and_then(|()| self.set_mode(&path, FOLDER, mode))?
             }
             EntryType::Link => {
-                let target = self.place(&entry.link_name()?.unwrap_or_default())?;
-                fs::hard_link(self.root.real_path(&target.unwrap_or_default()), &real)?;
+                let target = self
+                    .place(&entry.link_name()?.unwrap_or_default())?
+                    .unwrap_or_default();
+                fs::hard_link(self.root.real_path(&target), &real)?;
+                let mode = self.modes.get(&target).copied().flatten();
+                self.modes.insert(path.clone(), mode);
+            }
+            EntryType::Fifo => {
+                fs::write(&real, "").and_then(|()| self.set_mode(&path, PIPE, mode))?
             }
             EntryType::Symlink => drop(entry.unpack(&real)?),
             EntryType::Regular | EntryType::Continuous | EntryType::GNUSparse => {
@@ -217,7 +249,7 @@ impl Unpacker {
                     Some(sparse) => sparse.unpack(entry, &real)?,
                     None => drop(entry.unpack(&real)?),
                 }
-                permit(&real, mode | 0o600)?;
+                self.set_mode(&path, FILE, mode)?;
             }
             // A guest has the supervisor's devices.
             _ => {}
@@ -233,7 +265,10 @@ impl Unpacker {
         let real = self.root.real_path(path);
         match real.is_dir() {
             true => Ok(()),
-            false => fs::create_dir(&real).and_then(|()| permit(&real, 0o755)),
+            false => {
+                self.modes.remove(path);
+                fs::create_dir(&real).and_then(|()| permit(&real, 0o755))
+            }
         }
     }
 

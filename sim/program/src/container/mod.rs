@@ -5,13 +5,14 @@
 //! | `service` | what a compose file or a class says of a container |
 //! | `image` | from a name to an unpacked image with its configuration |
 //! | `reference` | the forms of the name of an image |
-//! | `archive`, `layers`, `sparse` | the files of an image, and its layers |
+//! | `archive`, `layers`, `sparse`, `attributes` | the files of an image, and its layers |
 //! | `files` | the root of a container, with its mounts |
 //! | `cache` | the folder of unpacked images |
 //! | `health` | the times of a health check |
 //! | `users` | the image's users and groups |
 
 mod archive;
+mod attributes;
 mod cache;
 mod files;
 pub(crate) mod health;

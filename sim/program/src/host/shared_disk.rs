@@ -6,6 +6,7 @@ use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use netsplit::NodeId;
 use netsplit::sorted::SharedSort;
@@ -93,6 +94,8 @@ impl Plan {
         let all = Vec::from_iter(nodes.iter().filter_map(|node| files(system, *node)));
         let (mut root, mut folders) =
             (Root::new(all.first()?.root.folder.clone()), BTreeSet::new());
+        let attributes = all.iter().flat_map(|files| files.root.attributes.iter());
+        root.attributes = Arc::new(attributes.map(|(file, own)| (*file, *own)).collect());
         let mounts = || all.iter().flat_map(|files| &files.shared);
         for mount in mounts() {
             let is_known = root.targets().any(|top| top == mount.top);

@@ -73,7 +73,7 @@ pub(super) fn read(
                 read = read_with(&source, &["duration"], &duration.to_string())?.0;
             }
             let name = read.options().test.service.clone().unwrap_or_default();
-            read.scenario.setup.notes = rehearsal.notes(&name);
+            read.scenario.setup.notes.extend(rehearsal.notes(&name));
         }
         Err(lack) => read.scenario.setup.obstacle = Some(lack.text),
     }

@@ -149,8 +149,10 @@ impl SystemScenario {
             true => base::locate(error, &whole, source),
             false => error,
         };
+        let note = (composed.as_ref()).and_then(|composed| composed.project.note.clone());
         let mut read =
             SystemScenario::read_complete((&whole, source), composed, drivers).map_err(locate)?;
+        read.scenario.setup.notes.extend(note);
         let warnings = &mut read.scenario.setup.warnings;
         *warnings = warnings.drain(..).map(locate).collect();
         Ok(read)

@@ -21,7 +21,7 @@ use super::environment;
 use super::failure::{Failure, Result, fail};
 use super::ledger::{Ledger, NAME_BYTES};
 use super::peers::first_inode;
-use crate::{Directory, directory};
+use crate::{Attributes, Directory, directory};
 
 #[derive(Clone)]
 pub(crate) struct OpenFile {
@@ -89,6 +89,19 @@ impl Overlay {
         });
         let ledger = self.0.ledger();
         !has_files && ledger.removed.is_empty() && ledger.inodes == 0
+    }
+
+    /// The mode and the links of a file of the machine, as a guest sees them. How many names it has there differs between machines.
+    pub(crate) fn attributes(&self, metadata: &Metadata) -> Attributes {
+        let (root, file) = (
+            self.0.ledger().root.clone(),
+            (metadata.dev(), metadata.ino()),
+        );
+        let known = root.and_then(|root| root.attributes.get(&file).copied());
+        known.unwrap_or(Attributes {
+            mode: metadata.mode(),
+            links: 1,
+        })
     }
 
     /// Where the machine has what lies below a path of the node.
@@ -335,10 +348,14 @@ impl Overlay {
         named: Named,
         file: Option<(File, Contents)>,
     ) {
+        let mode = match self.attributes(original).mode {
+            mode if mode & libc::S_IFMT == libc::S_IFIFO => mode,
+            mode => mode & 0o7777,
+        };
         let ledger = &mut *self.0.ledger();
         // The real time of a folder differs between machines.
         let wall_ns = modified_ns(original) * u64::from(!original.is_dir());
-        let mut note = ledger.new_note(real_inode, original.mode() & 0o7777, wall_ns);
+        let mut note = ledger.new_note(real_inode, mode, wall_ns);
         if ledger.mounts.peers.is_some() {
             note.inode = first_inode(path);
         }

@@ -156,6 +156,26 @@ fn image_is_found_by_the_name_that_podman_builds_and_with_a_digest() {
         .expect("run compose.yaml", 2, &["nothing was tested"]);
 }
 
+fn image_keeps_its_modes_pipes_and_hard_links() {
+    let folder = Folder::new();
+    let more = "cp \"$(command -v stat)\" \"$(command -v chmod)\" root/bin; cd root/etc; mkfifo -m 640 pipe; mkdir -m 2555 closed\n\
+        touch key tool; chmod 400 key; chmod 4755 tool; ln tool other; cd ../..\ncp server";
+    shell(&folder, &BUILD.replace("cp server", more));
+    let script = "cd /etc; echo $(stat -c %A%h pipe closed key tool other); echo through > pipe & cat pipe; \
+        chmod g+w pipe key; echo $(stat -c %A pipe key); exec server serve";
+    put_scenario(
+        &folder,
+        &format!("image = 'store:1', command = ['sh', '-c', '{script}']"),
+    );
+    let seen = [
+        "log: prw-r-----1 dr-xr-sr-x1 -r--------1 -rwsr-xr-x2 -rwsr-xr-x2",
+        "log: through",
+        "log: prw-rw---- -r---w----",
+    ];
+    folder.expect("replay store.toml --trace", 0, &seen);
+    shell(&folder, "test -z \"$(find cache -perm /6000)\"");
+}
+
 fn damaged_layer_is_refused() {
     let folder = built();
     shell(&folder, "sed -i s/store:x:70/store:x:77/ images/store.tar");
@@ -306,6 +326,7 @@ pub(crate) fn all() -> Vec<Trial> {
         folder_is_an_image_that_shows_nothing_of_the_machine,
         image_comes_from_an_engine_once_and_a_missing_one_has_its_command,
         image_is_found_by_the_name_that_podman_builds_and_with_a_digest,
+        image_keeps_its_modes_pipes_and_hard_links,
         damaged_layer_is_refused,
         results_and_shrunk_files_know_their_variables,
         service_that_is_named_like_a_node_keeps_its_name,

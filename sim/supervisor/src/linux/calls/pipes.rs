@@ -47,11 +47,14 @@ impl Machine {
         self.tell(address, &[reader | writer << 32])
     }
 
-    /// The inode and the mode of a file, if that is a named pipe of the node.
-    pub(super) fn named_pipe(&self, path: &Path, real: &Real) -> Option<(u64, u32)> {
-        let note = real
-            .is_own
-            .then(|| self.overlay.note(path, real.metadata.ino()))?;
+    /// The inode and the mode of a file, if that is a named pipe of the node or of its image.
+    pub(super) fn named_pipe(&mut self, path: &Path, real: &Real) -> Option<(u64, u32)> {
+        if !real.is_own {
+            let mode = self.overlay.attributes(&real.metadata).mode;
+            let is_pipe = mode & libc::S_IFMT == libc::S_IFIFO && real.metadata.is_file();
+            return is_pipe.then(|| (self.real_status(path, &real.metadata, false).inode, mode));
+        }
+        let note = self.overlay.note(path, real.metadata.ino());
         (note.mode & libc::S_IFMT == libc::S_IFIFO).then_some((note.inode, note.mode))
     }
 

@@ -198,7 +198,7 @@ impl Machine {
     }
 
     /// A file of the machine keeps its time of modification: Python and Java check their caches by it.
-    fn real_status(&mut self, path: &Path, metadata: &Metadata, is_own: bool) -> Status {
+    pub(super) fn real_status(&mut self, path: &Path, metadata: &Metadata, is_own: bool) -> Status {
         let status = if is_own {
             let (note, space) = self.overlay.read_file(path, metadata.ino(), |ledger| {
                 let note = *ledger.note(metadata.ino());
@@ -229,9 +229,11 @@ impl Machine {
                 .is_file()
                 .then(|| modified_ns(metadata))
                 .or_else(of_folder);
+            let attributes = self.overlay.attributes(metadata);
             Status {
                 times: Times::all(wall_ns.unwrap_or(0)),
-                ..Status::plain(inode, metadata.mode())
+                links: attributes.links,
+                ..Status::plain(inode, attributes.mode)
             }
         };
         let status = Status {
