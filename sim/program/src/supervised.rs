@@ -13,7 +13,6 @@ use netsplit_testbed::world::latency::Latency;
 use netsplit_testbed::world::runtime::Backend;
 
 use crate::date::Date;
-use crate::harness::assertions::ASSERTION;
 use crate::maelstrom::checks::OPERATIONS_SUCCEED;
 use crate::maelstrom::invariants::{ANSWERS_INIT, KEEPS_RUNNING, NO_ENDLESS_LOOP};
 use crate::system::mode::COMMANDS_SUCCEED;
@@ -55,8 +54,6 @@ pub(crate) struct Reports {
     code_files: BTreeSet<PathBuf>,
     /// The first change in a mount that two nodes have: the node, the path, and the name of the mount.
     shared_change: Option<(NodeId, PathBuf, String)>,
-    /// The ports that a server has bound only for IPv6 and so has not served at, with whether another node has tried.
-    ipv6_only: BTreeMap<(NodeId, u16), bool>,
 }
 
 impl Reports {
@@ -72,11 +69,6 @@ impl Reports {
             .pop_first()
             .map(|(name, path)| (node, path, name));
         self.shared_change = self.shared_change.take().or(change);
-        for (port, is_tried) in &report.ipv6_only_ports {
-            if *is_tried || !report.has_served {
-                *self.ipv6_only.entry((node, *port)).or_default() |= is_tried;
-            }
-        }
         self.last.insert(node, (report, has_ended));
     }
 
@@ -150,29 +142,6 @@ impl Reports {
         }
     }
 
-    /// Makes a result UNKNOWN that a server explains which listens only for IPv6. That makes no wrong answer right.
-    fn blame_ipv6(&self, run: &mut Run) {
-        let tried = self.ipv6_only.iter().find(|(_, is_tried)| **is_tried);
-        let Some(((node, port), is_tried)) = tried.or(self.ipv6_only.first_key_value()) else {
-            return;
-        };
-        let why = format!(
-            "{node} listens at port {port} only for IPv6, and nodes reach each other only over IPv4: bind it to 0.0.0.0 too"
-        );
-        // One that a peer has tried to reach can make that peer fail in any way.
-        let is_explained = |violation: &Violation| {
-            let is_of_peer =
-                [KEEPS_RUNNING, COMMANDS_SUCCEED, ASSERTION].contains(&violation.broken);
-            STALLS.contains(&violation.broken) || *is_tried && is_of_peer
-        };
-        match &run.violations[..] {
-            [] if run.unknown.is_empty() => {}
-            [] => run.unknown.insert(run.missed, why),
-            violations if violations.iter().all(is_explained) => run.acquit(&why),
-            _ => {}
-        }
-    }
-
     /// Makes any result UNKNOWN if a node has changed a mount that another has, since that one has not seen the change.
     fn refuse_shared_change(&self, run: &mut Run) {
         let Some((node, path, name)) = &self.shared_change else {
@@ -207,7 +176,6 @@ impl Reports {
         {
             run.acquit(&excuse);
         }
-        self.blame_ipv6(run);
         let mut causes = String::new();
         if !self.unsupported_calls.is_empty() {
             let calls = joined(&self.unsupported_calls, ", ");

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, Ipv6Addr};
 use std::sync::{Arc, LazyLock};
 
 use base64::Engine;
@@ -71,17 +71,19 @@ fn text_of(value: &Value) -> String {
 pub(crate) struct Node {
     pub(crate) id: NodeId,
     pub(crate) address: Ipv4Addr,
+    pub(crate) address6: Ipv6Addr,
     pub(crate) class: Name,
 }
 
 impl Node {
-    pub(crate) const FIELDS: &[&str] = &["name", "number", "address", "class"];
+    pub(crate) const FIELDS: &[&str] = &["name", "number", "address", "address6", "class"];
 
     pub(crate) fn field(&self, name: &str) -> Option<Value> {
         Some(match name {
             "name" => self.id.to_string().into(),
             "number" => self.id.number().into(),
             "address" => self.address.to_string().into(),
+            "address6" => self.address6.to_string().into(),
             "class" => (*self.class).into(),
             _ => return None,
         })
@@ -267,6 +269,7 @@ mod tests {
         let node = Node {
             id: NodeId::server(1),
             address: Ipv4Addr::LOCALHOST,
+            address6: Ipv6Addr::LOCALHOST,
             class: "store".into(),
         };
         fixed([("old", ().into()), ("node", node.value())])

@@ -2,7 +2,7 @@
 
 use std::fmt;
 use std::marker::PhantomData;
-use std::net::SocketAddrV4;
+use std::net::SocketAddr;
 
 use crate::system::within;
 use crate::{
@@ -178,9 +178,25 @@ impl Guest {
         within(|| self.machine.deliver(arrival.clone(), clock));
     }
 
-    /// Hands the guest a connection from another node, if it listens at the port.
-    pub fn admit(&mut self, from: SocketAddrV4, port: u16, clock: Clock) -> Option<ConnectionId> {
-        within(|| self.machine.admit(from, port, clock))
+    /// Hands the guest a connection from another node, if it listens at `to`.
+    pub fn admit(
+        &mut self,
+        from: SocketAddr,
+        to: SocketAddr,
+        clock: Clock,
+    ) -> Option<ConnectionId> {
+        within(|| self.machine.admit(from, to, clock))
+    }
+
+    /// The addresses at which it listens for connections or takes datagrams.
+    pub fn bindings(&self) -> Vec<crate::Binding> {
+        self.machine.bindings()
+    }
+
+    /// Tells it the [bindings](Self::bindings) of other guests that have the same interfaces. It cannot bind those, and hands the
+    /// caller what it sends to them, also on `lo`.
+    pub fn set_foreign_bindings(&mut self, bindings: &[crate::Binding]) {
+        within(|| self.machine.set_foreign_bindings(bindings));
     }
 
     /// The TCP ports at which other nodes can connect.

@@ -88,7 +88,10 @@ pub use disk::{DiskAccess, DiskFault, FileEvent, FileState, Harm, Loss, SyncId, 
 pub use ending::{Crash, Ending, MissingProgram};
 pub use error::StartError;
 pub use guest::{CommandId, Guest, HISTORY_FILE, Pace, SDK_FILE, Step};
-pub use network::{Arrival, ConnectionId, Departure, Hosts, Network, Segment, WINDOW_BYTES};
+pub use network::{
+    Arrival, Binding, ConnectionId, Departure, Header, Hosts, Interface, Network, Segment,
+    WINDOW_BYTES,
+};
 pub use program::{Identity, Program};
 pub use report::Report;
 pub use root::{MountKind, Root, RootedCommand};

@@ -2,7 +2,7 @@
 
 use std::ffi::OsString;
 use std::io;
-use std::net::SocketAddrV4;
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -181,7 +181,9 @@ impl Machine {
         take_stderr(&mut Self) -> Vec<u8>;
         take_departures(&mut Self) -> Vec<Departure>;
         deliver(&mut Self, Arrival, Clock);
-        admit(&mut Self, SocketAddrV4, u16, Clock) -> Option<ConnectionId>;
+        admit(&mut Self, SocketAddr, SocketAddr, Clock) -> Option<ConnectionId>;
+        bindings(&Self) -> Vec<crate::Binding>;
+        set_foreign_bindings(&mut Self, &[crate::Binding]);
         listening_ports(&Self) -> Vec<u16>;
         end_syncs(&mut Self, SyncId, bool);
         ended(&Self) -> Option<&Ending>;

@@ -21,8 +21,6 @@ pub struct Report {
     pub exceeded_limits: BTreeSet<String>,
     /// The first path that it has changed in each [shared mount](crate::MountKind::Shared), by the name of that. No other node sees it.
     pub shared_changes: BTreeMap<String, PathBuf>,
-    /// The ports that it has bound for IPv6 only, which no other node speaks. Each says whether one has tried to reach it.
-    pub ipv6_only_ports: BTreeMap<u16, bool>,
     /// The files of the machine that it has executed or loaded. Those that it has only read count unless they are the system's.
     pub code_files: BTreeSet<PathBuf>,
 }

@@ -4,7 +4,7 @@
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, VecDeque};
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::{Ipv4Addr, SocketAddr};
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ use netsplit::{
 use netsplit_async::{Async, AsyncProcess, Message, Wakeup};
 use netsplit_program::driver::{
     Arrival, ConnectionId, Departure, Driver, DriverInput, DriverOutput, DriverStart,
-    FIRST_CONNECTION, Segment,
+    FIRST_CONNECTION, Header, Segment,
 };
 
 use crate::plan::TestMode;
@@ -73,11 +73,11 @@ impl Bridge {
             Arrival::Connected(id) => return self.connect(id),
             Arrival::Refused(id) => return self.end(id, CloseReason::Refused),
             Arrival::Segment(id, segment) => (id, segment),
-            Arrival::Datagram(sender, to, data) => {
-                let node = self.addresses.iter().find(|it| it.1 == sender.ip());
+            Arrival::Datagram(Header { from, to, .. }, data) => {
+                let node = self.addresses.iter().find(|it| *it.1 == from.ip());
                 let message = Message::Datagram {
-                    from: sender.port(),
-                    to,
+                    from: from.port(),
+                    to: to.port(),
                     data,
                 };
                 return self
@@ -158,8 +158,8 @@ impl Bridge {
                 );
                 self.streams.push(stream);
                 self.open.insert(stream, (id, false));
-                let to = SocketAddrV4::new(*self.addresses.get(&stream.to)?, port);
-                return Some(Departure::Connect(id, from, to));
+                let to = SocketAddr::from((*self.addresses.get(&stream.to)?, port));
+                return Some(Departure::Connect(id, ([0; 4], from).into(), to));
             }
             Effect::Push {
                 stream, message, ..
@@ -178,8 +178,11 @@ impl Bridge {
                 message: Message::Datagram { from, to, data },
                 ..
             } => {
-                let to = SocketAddrV4::new(*self.addresses.get(&node)?, to);
-                return Some(Departure::Datagram(from, to, data));
+                let to = SocketAddr::from((*self.addresses.get(&node)?, to));
+                return Some(Departure::Datagram(
+                    Header::new(([0; 4], from).into(), to),
+                    data,
+                ));
             }
             Effect::Respond(op, outcome) => output.outcomes.push((op, outcome)),
             Effect::Flush(flush) => self.later.push(Input::Flushed(flush)),

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use netsplit::{NodeId, Now, OpId, Outcome, Span, Time};
 use netsplit_histories::{Datum, Op};
-pub use netsplit_supervisor::{Arrival, ConnectionId, Departure, Segment};
+pub use netsplit_supervisor::{Arrival, ConnectionId, Departure, Header, Segment};
 use netsplit_testbed::AnyMode;
 use netsplit_testbed::world::Abandonment;
 use netsplit_testbed::world::director::Orders;

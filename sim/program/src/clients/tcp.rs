@@ -1,7 +1,7 @@
 //! The TCP connections of a client: one to each server for its requests, and those of its subscriptions.
 
 use std::collections::BTreeMap;
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::{IpAddr, SocketAddr};
 
 use netsplit::{NodeId, OpId};
 use netsplit_supervisor::{Arrival, ConnectionId, Departure, Segment, WINDOW_BYTES};
@@ -226,8 +226,8 @@ impl Tcp {
     fn connect(&mut self, peer: Peer, is_subscription: bool, io: &mut Io<'_>) -> ConnectionId {
         self.last_connection += 1;
         let id = self.last_connection;
-        let from = FIRST_PORT + (id % 20_000) as u16;
-        let to = SocketAddrV4::new(io.nodes[&peer.0].address, peer.1);
+        let from = SocketAddr::from(([0; 4], FIRST_PORT + (id % 20_000) as u16));
+        let to = SocketAddr::from((io.nodes[&peer.0].address, peer.1));
         io.effects.departures.push(Departure::Connect(id, from, to));
         let connection = Connection {
             peer,
@@ -313,9 +313,15 @@ impl Received<'_> {
 /// The server and the port that `host:port` names.
 pub(super) fn locate(authority: &str, io: &Io<'_>) -> Option<Peer> {
     let (host, port) = authority.rsplit_once(':').unwrap_or((authority, "80"));
-    let (name, address) = (host.parse().ok(), host.parse::<Ipv4Addr>().ok());
+    let (name, address) = (
+        host.parse().ok(),
+        host.trim_matches(['[', ']']).parse::<IpAddr>().ok(),
+    );
     let mut servers = io.nodes.values().filter(|node| !node.id.is_client());
-    let server = servers.find(|node| Some(node.id) == name || Some(node.address) == address)?;
+    let server = servers.find(|node| {
+        Some(node.id) == name
+            || [Some(node.address.into()), Some(node.address6.into())].contains(&address)
+    })?;
     Some((server.id, port.parse().ok()?))
 }
 

@@ -92,7 +92,7 @@ impl Project {
             services,
             inactive,
         };
-        project.add_links()?;
+        project.join_networks()?;
         project.check_volumes()?;
         project.check_dependencies()?;
         project.find_shared_mounts();

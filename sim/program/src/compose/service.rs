@@ -126,8 +126,6 @@ impl Reader<'_> {
             "working_dir" => service.working_dir = Some(self.text(value)?),
             "hostname" => service.hostname = Some(self.text(value)?),
             "container_name" => service.names.push(self.text(value)?),
-            "networks" => self.read_networks(service)?,
-            "extra_hosts" => self.read_extra_hosts(service),
             "volumes" | "tmpfs" | "secrets" | "configs" => {
                 for item in listed(value) {
                     self.add_mount(item, service)?;
@@ -167,7 +165,7 @@ impl Reader<'_> {
                         self.invalid("write a signal such as SIGINT, or its number")
                     })?);
             }
-            "network_mode" if *value == "bridge" => {}
+            key if super::networks::KEYS.contains(&key) => {}
             "mem_limit" => service.memory_limit = self.memory_limit(value)?,
             "profiles" => service.profiles = listed(value).iter().filter_map(text_of).collect(),
             key if is_passed_over(key) => {}

@@ -34,7 +34,7 @@ fn service_has_its_anchors_bases_variables_and_files() {
     );
     assert_eq!(
         (a.names.join(" "), a.command.clone().unwrap().join("|")),
-        ("a first".into(), "serve|#1".into())
+        ("a".into(), "serve|#1".into())
     );
     assert_eq!((b.replicas, &*variables(b)), (2, "1.5 own dot"));
     assert!(b.depends_on.contains(&("a".into(), Condition::Healthy)));

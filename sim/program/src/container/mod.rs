@@ -16,6 +16,7 @@ mod files;
 pub(crate) mod health;
 pub(crate) mod image;
 mod layers;
+pub(crate) mod network;
 pub(crate) mod service;
 mod sparse;
 mod users;

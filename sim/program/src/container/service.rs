@@ -1,12 +1,12 @@
 //! The settings of a container beside those of its image.
 
 use std::collections::BTreeMap;
-use std::net::Ipv4Addr;
 use std::path::PathBuf;
 
 use netsplit_format::words::SIGNALS;
 
 use super::health::HealthSettings;
+use super::network::Networking;
 
 /// A service of a compose file. What it leaves out is the image's.
 #[derive(Clone, Debug, Default)]
@@ -21,11 +21,9 @@ pub(crate) struct Service {
     pub(crate) user: Option<String>,
     pub(crate) working_dir: Option<String>,
     pub(crate) hostname: Option<String>,
-    /// All names by which other nodes find it.
+    /// The names that it has in each of its networks.
     pub(crate) names: Vec<String>,
-    pub(crate) address: Option<Ipv4Addr>,
-    /// Further names with their addresses.
-    pub(crate) extra_hosts: Vec<(String, Ipv4Addr)>,
+    pub(crate) networking: Networking,
     pub(crate) mounts: Vec<Mount>,
     /// The targets of those that are a `tmpfs`, and of those that it may only read.
     pub(crate) tmpfs: Vec<PathBuf>,

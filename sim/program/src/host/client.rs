@@ -340,8 +340,8 @@ impl Client {
         out: &mut Outbox<System>,
     ) {
         let (program, mut is_admitted) = (&mut self.program, false);
-        let received = self.links.receive(run, input, out, |from, port| {
-            let id = program.as_mut()?.node.admit(from, port, clock(now));
+        let received = self.links.receive(run, input, out, |from, to| {
+            let id = program.as_mut()?.node.admit(from, to, clock(now));
             is_admitted = id.is_some();
             id
         });

@@ -1,6 +1,6 @@
 //! What the guests of one run have in common, and what they leave behind when they end.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{Hash, Hasher};
 use std::rc::Rc;
 
@@ -33,6 +33,8 @@ pub(crate) struct Guests {
     pub(crate) decisive: Option<&'static [&'static str]>,
     /// How many guests each node has started.
     pub(crate) starts: BTreeMap<NodeId, u32>,
+    /// The nodes that have a guest now.
+    pub(crate) running: BTreeSet<NodeId>,
     /// How often the guests of each node have stopped for their supervisor.
     pub(crate) stops: BTreeMap<NodeId, u64>,
     /// Digest of all output with its times, and of the paths of system calls.
@@ -93,6 +95,7 @@ impl Guests {
 
     /// Takes what a guest that runs no more has left.
     pub(super) fn end_life(&mut self, node: NodeId, remains: Remains) {
+        self.running.remove(&node);
         self.assertions.end_life(node);
         self.digest.write_u64(remains.path_digest);
         self.reports.add(node, remains.report, remains.has_ended);

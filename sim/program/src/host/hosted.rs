@@ -3,10 +3,9 @@
 //! What the guest sends is left to a transport. That of real servers is `sockets`, and that of Maelstrom's nodes is `maelstrom/server`.
 
 use std::hash::Hash;
-use std::net::Ipv4Addr;
 
 use netsplit::{Counterexample, NodeId, Now, Outbox, Protocol, Span, Time, counterexample};
-use netsplit_supervisor::{Clock, Ending, Program};
+use netsplit_supervisor::{Clock, Ending, Network, Program};
 use netsplit_testbed::journal::Observed;
 use netsplit_testbed::world::current_step;
 
@@ -37,8 +36,8 @@ pub(crate) fn unexpected_end(id: NodeId, ending: &Ending, log: &str) -> Countere
 pub(crate) struct Launch<'a> {
     pub(crate) program: &'a Program,
     pub(crate) hostname: String,
-    /// A guest without an address is on no network, and talks through stdin and stdout.
-    pub(crate) address: Option<Ipv4Addr>,
+    /// A guest on no network talks through stdin and stdout.
+    pub(crate) network: Option<Network>,
     pub(crate) seed: u64,
     pub(crate) clock: Clock,
 }
@@ -57,12 +56,12 @@ impl Hosted {
         node: Node,
         launch: Launch<'_>,
     ) -> Option<Hosted> {
-        let log = Log::new(launch.address.map_or("stderr", |_| "log"));
+        let log = Log::new(launch.network.as_ref().map_or("stderr", |_| "log"));
         let starts = guests.starts.entry(id).or_default();
         let started = node.start(Life {
             program: launch.program.clone(),
             hostname: launch.hostname,
-            address: launch.address,
+            network: launch.network,
             number: std::mem::replace(starts, *starts + 1),
             seed: launch.seed,
             clock: launch.clock,
@@ -71,6 +70,7 @@ impl Hosted {
         started
             .map_err(|why| guests.give_up(format!("{id} could not be started: {why}")))
             .ok()?;
+        guests.running.insert(id);
         Some(Hosted { id, node, log })
     }
 

@@ -5,11 +5,11 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::hash::Hash;
-use std::net::SocketAddrV4;
+use std::net::SocketAddr;
 
 use netsplit::{CloseReason, Input, NodeId, Outbox, StreamId};
-use netsplit_supervisor::{Arrival, ConnectionId, Departure, Segment};
-use netsplit_testbed::random::Stream;
+use netsplit_supervisor::{Arrival, ConnectionId, Departure, Header, Segment};
+use netsplit_testbed::random::{Key, Purpose, Stream};
 
 use super::message::{Message, Payload};
 use crate::output::trace_bytes;
@@ -43,6 +43,8 @@ pub(super) struct Links {
     links: BTreeMap<StreamId, Link>,
     streams: BTreeMap<(Owner, ConnectionId), StreamId>,
     draws: Stream,
+    /// Counts the answers of the name service, from a random number.
+    answers: u64,
     /// The nodes to which bytes were sent. A client clears it at each operation.
     pub(super) receivers: BTreeSet<NodeId>,
 }
@@ -54,6 +56,7 @@ impl Links {
             links: BTreeMap::new(),
             streams: BTreeMap::new(),
             draws,
+            answers: { draws }.next_draw().also(1).bits() >> 1,
             receivers: BTreeSet::new(),
         }
     }
@@ -98,20 +101,16 @@ impl Links {
         for departure in all {
             match departure {
                 Departure::Connect(id, from, to) => {
-                    // Nobody answers at an address that no node has.
-                    if let Some(node) = run.node_at(*to.ip()) {
-                        let (stream, from) = (
-                            out.open(node),
-                            SocketAddrV4::new(run.nodes[&self.me].address, from),
-                        );
-                        run.dials.insert(
-                            stream,
-                            Dial {
-                                from,
-                                to,
-                                is_refused: false,
-                            },
-                        );
+                    let (from, is_refused) = (self.source(run, from, to), false);
+                    let dial = Dial {
+                        from,
+                        to,
+                        is_refused,
+                    };
+                    // Nobody answers at an address that no node in its networks has.
+                    if let Some(node) = run.receiver(self.me, dial, false) {
+                        let stream = out.open(node);
+                        run.dials.insert(stream, dial);
                         self.add((stream, node), (owner, id), None);
                     }
                 }
@@ -120,14 +119,10 @@ impl Links {
                     let stream = self.queue((owner, id), segment);
                     touched.extend(stream.filter(|it| !touched.contains(it)));
                 }
-                Departure::Datagram(from, to, bytes) => {
+                Departure::Datagram(header, bytes) => {
                     bytes.hash(&mut run.guests.digest);
-                    let (node, to) = (run.node_at(*to.ip()), to.port());
-                    let payload = run.payload(bytes);
-                    if let Some(node) = node {
-                        self.receivers.insert(node);
-                        out.send(node, Message::Datagram { from, to, payload });
-                    }
+                    let from = self.source(run, header.from, header.to);
+                    self.send_datagram(run, Header { from, ..header }, bytes, out);
                 }
                 Departure::Lookup => out.resolve(),
                 _ => {}
@@ -135,6 +130,36 @@ impl Links {
         }
         for stream in touched {
             self.push_waiting(run, stream, out);
+        }
+    }
+
+    /// The address from which something is sent. A client that is no program names only its port.
+    fn source(&self, run: &Run, from: SocketAddr, to: SocketAddr) -> SocketAddr {
+        match from.ip().is_unspecified() {
+            true => SocketAddr::new(run.source(self.me, to.ip()), from.port()),
+            false => from,
+        }
+    }
+
+    fn send_datagram(
+        &mut self,
+        run: &Run,
+        header: Header,
+        bytes: Vec<u8>,
+        out: &mut Outbox<System>,
+    ) {
+        let (receivers, is_copy) = run.receivers(self.me, header);
+        let payloads = std::iter::repeat_n(run.payload(bytes), receivers.len());
+        for ((node, header), payload) in receivers.into_iter().zip(payloads) {
+            self.receivers.insert(node);
+            out.send(
+                node,
+                Message::Datagram {
+                    header,
+                    is_copy,
+                    payload,
+                },
+            );
         }
     }
 
@@ -245,14 +270,12 @@ impl Links {
         run: &mut Run,
         input: Input<System>,
         out: &mut Outbox<System>,
-        admit: impl FnOnce(SocketAddrV4, u16) -> Option<ConnectionId>,
+        mut admit: impl FnMut(SocketAddr, SocketAddr) -> Option<ConnectionId>,
     ) -> Option<(Owner, Arrival)> {
-        let address = |run: &Run, node, port| SocketAddrV4::new(run.nodes[&node].address, port);
         match input {
             Input::Opened { stream, credit } if stream.opener != self.me => {
-                let Dial { from, to, .. } = *run.dials.get(&stream)?;
-                let is_here = *to.ip() == run.nodes[&self.me].address;
-                let admitted = is_here.then(|| admit(from, to.port())).flatten();
+                let attempts = run.attempts((stream.opener, self.me), *run.dials.get(&stream)?);
+                let admitted = attempts.into_iter().find_map(|(from, to)| admit(from, to));
                 run.dials.get_mut(&stream)?.is_refused = admitted.is_none();
                 match admitted {
                     Some(id) => self.add((stream, stream.opener), (Owner::Main, id), Some(credit)),
@@ -299,14 +322,18 @@ impl Links {
                     },
                 ))
             }
-            Input::Resolved(servers) => Some((
-                Owner::Main,
-                Arrival::Hosts(run.hosts(&servers, out.host().known_moves)),
-            )),
-            Input::Delivered(node, Message::Datagram { from, to, payload }) => Some((
-                Owner::Main,
-                Arrival::Datagram(address(run, node, from), to, payload.bytes),
-            )),
+            Input::Resolved(servers) => {
+                self.answers += 1;
+                let draw = Key::new(run.guests.seed, Purpose::Process(2)).draw(self.answers);
+                let hosts = run.hosts(self.me, (&servers, out.host().known_moves), draw);
+                Some((Owner::Main, Arrival::Hosts(hosts)))
+            }
+            Input::Delivered(
+                _,
+                Message::Datagram {
+                    header, payload, ..
+                },
+            ) => Some((Owner::Main, Arrival::Datagram(header, payload.bytes))),
             _ => None,
         }
     }

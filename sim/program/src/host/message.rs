@@ -3,6 +3,7 @@
 use std::fmt;
 
 use netsplit::Size;
+use netsplit_supervisor::Header;
 
 use crate::clients::redis;
 use crate::text::printable;
@@ -25,8 +26,9 @@ pub(crate) enum Message {
     Reset,
     /// A UDP datagram.
     Datagram {
-        from: u16,
-        to: u16,
+        header: Header,
+        /// Whether it is one copy of a multicast or a broadcast.
+        is_copy: bool,
         payload: Payload,
     },
 }
@@ -73,7 +75,24 @@ impl fmt::Display for Message {
             Message::Probe => f.write_str("keepalive"),
             Message::Finish => f.write_str("finish"),
             Message::Reset => f.write_str("reset"),
-            Message::Datagram { from, to, payload } => write!(f, "datagram {from}->{to} {payload}"),
+            Message::Datagram {
+                header,
+                is_copy,
+                payload,
+            } => match is_copy {
+                true => write!(
+                    f,
+                    "datagram {}->{} {payload}",
+                    header.from.port(),
+                    header.to
+                ),
+                false => write!(
+                    f,
+                    "datagram {}->{} {payload}",
+                    header.from.port(),
+                    header.to.port()
+                ),
+            },
         }
     }
 }

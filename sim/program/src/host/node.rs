@@ -3,12 +3,12 @@
 use std::cell::RefCell;
 use std::hash::Hash;
 use std::io;
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::SocketAddr;
 use std::rc::Rc;
 
 use netsplit_supervisor::{
-    Arrival, Clock, CommandId, ConnectionId, Crash, Departure, Directory, DiskAccess, Ending,
-    Guest, MissingProgram, Network, Pace, Program, Report, Segment, Start, SyncId,
+    Arrival, Binding, Clock, CommandId, ConnectionId, Crash, Departure, Directory, DiskAccess,
+    Ending, Guest, MissingProgram, Network, Pace, Program, Report, Segment, Start, SyncId,
 };
 
 use super::recording::{Real, Recorded, Recordings};
@@ -22,7 +22,7 @@ pub(crate) struct Node(Rc<RefCell<Recorded>>);
 pub(super) struct Life {
     pub(super) program: Program,
     pub(super) hostname: String,
-    pub(super) address: Option<Ipv4Addr>,
+    pub(super) network: Option<Network>,
     pub(super) seed: u64,
     pub(super) number: u32,
     pub(super) clock: Clock,
@@ -173,8 +173,8 @@ impl Node {
                 .life(life.number)
                 .directory(&real.directory)
                 .plain(life.is_plain);
-            if let Some(address) = life.address {
-                start = start.network(Network::new(address));
+            if let Some(network) = &life.network {
+                start = start.network(network.clone());
             }
             let guest = spoiling(real, Guest::start(&life.program, &start))?;
             real.guest = Some(guest);
@@ -229,13 +229,27 @@ impl Node {
 
     pub(super) fn admit(
         &self,
-        from: SocketAddrV4,
-        port: u16,
+        from: SocketAddr,
+        to: SocketAddr,
         clock: Clock,
     ) -> Option<ConnectionId> {
-        self.call((from, port, clock), |real, &(from, port, clock)| {
-            real.guest.as_mut()?.admit(from, port, clock)
+        self.call((from, to, clock), |real, &(from, to, clock)| {
+            real.guest.as_mut()?.admit(from, to, clock)
         })
+    }
+
+    pub(crate) fn bindings(&self) -> Vec<Binding> {
+        self.call((), |real, ()| {
+            real.guest.iter().flat_map(Guest::bindings).collect()
+        })
+    }
+
+    pub(super) fn set_foreign_bindings(&self, bindings: Vec<Binding>) {
+        self.call(bindings, |real, bindings| {
+            real.guest
+                .as_mut()
+                .map(|it| it.set_foreign_bindings(bindings))
+        });
     }
 
     pub(super) fn listening_ports(&self) -> Vec<u16> {

@@ -204,8 +204,8 @@ impl Server {
             }
             input => {
                 let mut is_admitted = false;
-                let arrival = self.links.receive(run, input, out, |from, port| {
-                    let id = guest?.admit(from, port, clock(now));
+                let arrival = self.links.receive(run, input, out, |from, to| {
+                    let id = guest?.admit(from, to, clock(now));
                     is_admitted = id.is_some();
                     id
                 });

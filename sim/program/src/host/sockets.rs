@@ -28,7 +28,7 @@ pub(super) fn node_of_client(run: &mut Run, id: NodeId) -> Option<Node> {
     written.map_err(give_up).ok().and(Some(node))
 }
 
-/// Starts a command at the present address of a node. If that fails, the run ends.
+/// Starts a command at the present addresses of a node. If that fails, the run ends.
 pub(super) fn start(
     run: &mut Run,
     (id, owner): (NodeId, Owner),
@@ -39,7 +39,7 @@ pub(super) fn start(
     let mut launch = Launch {
         program: &command.program,
         hostname: run.system.hostname(id),
-        address: Some(run.nodes[&id].address),
+        network: Some(run.network_of(id)),
         seed: run.guests.seed,
         clock: clock(now),
     };
@@ -79,6 +79,9 @@ pub(super) fn step(
         costs_ns: (costs.message.as_nanos(), costs.kib.as_nanos()),
         undelivered: Some(links.undelivered(owner, out.undelivered())),
     };
+    if let Some(bindings) = run.foreign_bindings(id) {
+        hosted.node.set_foreign_bindings(bindings);
+    }
     let mut stepped = hosted.step(&mut run.guests, turn, Timer::Wake(owner), out);
     let [was_busy, busy_until] = stepped.busy_until_ns.map(Time::from_nanos);
     let was_busy = was_busy.max(now.mono);

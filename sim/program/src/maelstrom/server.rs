@@ -90,7 +90,7 @@ impl Server {
         let launch = Launch {
             program: session.setting.program.as_ref()?,
             hostname: self.me.to_string(),
-            address: None,
+            network: None,
             seed: session.guests.seed,
             clock: clock(now),
         };

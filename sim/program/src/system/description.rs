@@ -14,6 +14,7 @@ use toml::Spanned;
 use super::completion::{self, Composed};
 use super::installation::Installation;
 use super::options::{Class, Options};
+use super::topology::Topology;
 use crate::clients::driver::Drivers;
 use crate::clients::table::{Chosen, Table};
 use crate::container::service::Service;
@@ -31,6 +32,7 @@ pub(crate) struct Description {
     pub(super) source: Source,
     /// They have their first addresses.
     pub(crate) nodes: Nodes,
+    pub(super) topology: Arc<Topology>,
     /// The compose file, and the service of each node that comes from it.
     pub(super) composed: Option<Composed>,
     pub(crate) services: BTreeMap<NodeId, Service>,
@@ -98,7 +100,8 @@ impl Description {
             .as_ref()
             .map(|composed| composed.services(&vocabulary))
             .unwrap_or_default();
-        let nodes = super::network::nodes(setup, &vocabulary, composed.as_ref(), &services)?;
+        let (nodes, topology) =
+            super::network::nodes(setup, &vocabulary, composed.as_ref(), &services)?;
         let (asked, is_driven) = (asked_servers(source, &options, &nodes)?, drivers.is_some());
         let table = Table {
             source,
@@ -119,6 +122,7 @@ impl Description {
             services,
             source: source.clone(),
             nodes,
+            topology,
             servers: BTreeMap::new(),
             asked,
             commands: Vec::new(),

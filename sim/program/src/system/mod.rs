@@ -5,7 +5,7 @@
 //! | `options`, `vocabulary`, `description`, `installation` | what a scenario says, and its checks |
 //! | `base`, `completion` | the key `extends`; the keys that a compose file, an image or test commands imply |
 //! | `inputs` | the variables and mounted files on which a run depends |
-//! | `network` | the addresses and names of nodes |
+//! | `topology`, `network`, `name_service` | the networks of nodes, who gets what they send, and their names |
 //! | `workload` | the workload and its checkers |
 //! | `evidence`, `trial`, `setup`, `calm` | whether the requests do what their names say, and the system starts and is set up in time |
 //! | `claims` | the evidence for servers, checks on logs and test commands |
@@ -23,6 +23,7 @@ mod evidence;
 mod inputs;
 pub(crate) mod installation;
 pub(crate) mod mode;
+mod name_service;
 mod network;
 mod opaque;
 pub(crate) mod options;
@@ -31,6 +32,7 @@ mod schema;
 mod setup;
 pub(crate) mod shared;
 mod sweep;
+mod topology;
 mod trial;
 mod vocabulary;
 mod workload;

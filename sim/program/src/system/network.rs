@@ -1,15 +1,17 @@
-//! The addresses of a system's nodes, and their names in the network.
+//! The addresses of a system's nodes, and which node gets what a guest sends to an address.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::collections::BTreeMap;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::sync::Arc;
 
 use netsplit::NodeId;
-use netsplit_supervisor::Hosts;
+use netsplit_supervisor::{Binding, Header, Network};
 use netsplit_testbed::scenario::{ScenarioError, Setup, Vocabulary};
 
 use super::completion::Composed;
 use super::description::Nodes;
 use super::shared::Run;
+use super::topology::{Endpoint, Topology};
 use crate::container::service::Service;
 use crate::templates::Node;
 
@@ -19,124 +21,181 @@ const CLIENT_NETWORK: u8 = 100;
 /// The addresses of a stream, and whether nobody listened at the second.
 #[derive(Clone, Copy)]
 pub(crate) struct Dial {
-    pub(crate) from: SocketAddrV4,
-    pub(crate) to: SocketAddrV4,
+    pub(crate) from: SocketAddr,
+    pub(crate) to: SocketAddr,
     pub(crate) is_refused: bool,
 }
 
-/// The first byte of all addresses. A guest reaches only those that have its own.
-fn first_byte(
-    composed: Option<&Composed>,
-    services: &BTreeMap<NodeId, Service>,
-) -> Result<u8, ScenarioError> {
-    let mut fixed = services
-        .values()
-        .filter_map(|service| Some((service, service.address?.octets()[0])));
-    let first = fixed.next().map_or(10, |(_, first)| first);
-    match composed.zip(fixed.find(|(_, own)| *own != first)) {
-        Some((composed, (service, _))) => {
-            let error = composed.project.error(
-                service,
-                "networks",
-                "this `ipv4_address` cannot be simulated",
-            );
-            Err(error.help(format!(
-                "all nodes are in one network: let it begin with {first}, as the others do"
-            )))
-        }
-        None => Ok(first),
-    }
+/// The addresses of the first interface of a node. One without any has only those of loopback.
+fn first_addresses(topology: &Topology, node: NodeId) -> (Ipv4Addr, Ipv6Addr) {
+    let first = topology.endpoints(node).first().map(|it| &it.interface);
+    first.map_or((Ipv4Addr::LOCALHOST, Ipv6Addr::LOCALHOST), |it| {
+        (it.ipv4.addr(), it.ipv6.addr())
+    })
 }
 
-/// All nodes with their first addresses.
+/// All nodes with their first addresses, and their networks.
 pub(super) fn nodes(
     setup: &Setup,
     vocabulary: &Vocabulary,
     composed: Option<&Composed>,
     services: &BTreeMap<NodeId, Service>,
-) -> Result<Nodes, ScenarioError> {
-    let first = first_byte(composed, services)?;
-    let node = |id: &NodeId| {
+) -> Result<(Nodes, Arc<Topology>), ScenarioError> {
+    let class = |id: NodeId| {
         let mut classes = (1..).zip(&vocabulary.servers);
         let class = classes.find(|it| it.1.letter == id.letter());
-        let (network, class) = class.map_or((CLIENT_NETWORK, "client".into()), |it| {
+        class.map_or((CLIENT_NETWORK, "client".into()), |it| {
             (it.0, it.1.name.clone())
-        });
+        })
+    };
+    let usual = |id: NodeId| {
         let [_, more, high, low] = id.number().to_be_bytes();
-        let own = services.get(id).and_then(|service| service.address);
-        let address = own.unwrap_or(Ipv4Addr::new(
-            first,
-            network.saturating_add(more),
-            high,
-            low,
-        ));
         (
-            *id,
-            Node {
-                id: *id,
-                address,
-                class,
-            },
+            id,
+            Ipv4Addr::new(10, class(id).0.saturating_add(more), high, low),
         )
     };
-    Ok(BTreeMap::from_iter(setup.nodes().iter().map(node)))
+    let usual = BTreeMap::from_iter(setup.nodes().into_iter().map(usual));
+    let topology = Topology::new(&usual, services).map_err(|id| {
+        let message = "no address is left for this node";
+        let error = match composed.zip(services.get(&id)) {
+            Some((composed, service)) => composed.project.error(service, "networks", message),
+            None => ScenarioError::new(&setup.source, None, message),
+        };
+        error.help("give its network a larger `subnet`, or use fewer networks")
+    })?;
+    let node = |id: &NodeId| {
+        let (address, address6) = first_addresses(&topology, *id);
+        let node = Node {
+            id: *id,
+            address,
+            address6,
+            class: class(*id).1,
+        };
+        (*id, node)
+    };
+    Ok((usual.keys().map(node).collect(), Arc::new(topology)))
 }
 
 impl Run {
-    pub(crate) fn node_at(&self, address: Ipv4Addr) -> Option<NodeId> {
-        Some(self.nodes.values().find(|it| it.address == address)?.id)
-    }
-
-    /// Gives a server its next address, in which the third byte counts the moves.
+    /// Gives a server its next addresses.
     pub(crate) fn move_server(&mut self, server: NodeId) {
+        self.former_topologies.push(self.topology.clone());
+        Arc::make_mut(&mut self.topology).move_node(server);
         if let Some(node) = self.nodes.get_mut(&server) {
-            let [network, class, moves, number] = node.address.octets();
-            self.moves.push((server, node.address));
-            node.address = Ipv4Addr::new(network, class, moves.wrapping_add(1), number);
+            (node.address, node.address6) = first_addresses(&self.topology, server);
         }
     }
 
-    /// The clients and these servers, as a name service knows them that has heard of so many moves. A class names all its nodes.
-    pub(crate) fn hosts(&self, servers: &[NodeId], known_moves: Option<usize>) -> Hosts {
-        let unknown = known_moves
-            .and_then(|it| self.moves.get(it..))
-            .unwrap_or_default();
-        // Only the first client has a part in a start, which so is the same for any number of them.
-        let is_known = |id: NodeId| match id.is_client() {
-            true => self.own_seed.is_none() || id.number() == 1,
-            false => servers.contains(&id),
-        };
-        let listed = self.nodes.values().filter(|it| is_known(it.id));
-        let extra = self
-            .system
-            .services
-            .values()
-            .flat_map(|service| &service.extra_hosts);
-        let extra =
-            BTreeSet::from_iter(extra.map(|(name, address)| (*address, vec![name.clone()])));
-        let own = listed.map(|node| {
-            let address = unknown
-                .iter()
-                .find(|it| it.0 == node.id)
-                .map_or(node.address, |it| it.1);
-            let names = match self.system.services.get(&node.id) {
-                Some(service) => service
-                    .hostname
-                    .iter()
-                    .chain(&service.names)
-                    .cloned()
-                    .chain(
-                        Some(node.id.to_string())
-                            .filter(|name| !self.system.is_name_of_service(name)),
-                    )
-                    .collect(),
-                None => [node.id.to_string(), node.class.to_string()]
-                    .into_iter()
-                    .filter(|name| !self.system.is_name_of_service(name))
-                    .collect(),
-            };
-            (address, names)
+    /// The network as a guest of this node sees it.
+    pub(crate) fn network_of(&self, node: NodeId) -> Network {
+        let endpoints = self.topology.endpoints(node).iter();
+        Network {
+            interfaces: endpoints.map(|it| it.interface.clone()).collect(),
+            routes: self.topology.routes(),
+            hosts: self.hosts_file(node),
+        }
+    }
+
+    fn bindings(&self, node: NodeId) -> Vec<Binding> {
+        let storage = self.storages.get(&node);
+        storage.map_or(Vec::new(), |storage| storage.node.bindings())
+    }
+
+    /// What the other nodes with the same interfaces have bound, if there are such nodes.
+    pub(crate) fn foreign_bindings(&self, node: NodeId) -> Option<Vec<Binding>> {
+        let mut others = self.topology.sharing(node).peekable();
+        others.peek()?;
+        Some(others.flat_map(|other| self.bindings(other)).collect())
+    }
+
+    /// The addresses that a connection to `receiver` tries, each behind its source. A client tries all that the server has, so that it
+    /// reaches one which listens on a single interface, or only for IPv6.
+    pub(crate) fn attempts(
+        &self,
+        (sender, receiver): (NodeId, NodeId),
+        dial: Dial,
+    ) -> Vec<(SocketAddr, SocketAddr)> {
+        let endpoints = self
+            .topology
+            .endpoints(receiver)
+            .iter()
+            .filter(|_| sender.is_client());
+        let others = endpoints
+            .flat_map(Endpoint::addresses)
+            .filter(|ip| *ip != dial.to.ip());
+        let others = others.map(|ip| {
+            let from = SocketAddr::new(self.source(sender, ip), dial.from.port());
+            (from, SocketAddr::new(ip, dial.to.port()))
         });
-        own.chain(extra).collect()
+        [(dial.from, dial.to)].into_iter().chain(others).collect()
+    }
+
+    /// The first address of a node in the family of `to`.
+    pub(crate) fn source(&self, node: NodeId, to: IpAddr) -> IpAddr {
+        match to {
+            IpAddr::V4(_) => self.nodes[&node].address.into(),
+            IpAddr::V6(_) => self.nodes[&node].address6.into(),
+        }
+    }
+
+    /// The node that gets a connection or a datagram. Of several nodes at one address, it is the one that has bound the port.
+    pub(crate) fn receiver(&self, sender: NodeId, dial: Dial, is_datagram: bool) -> Option<NodeId> {
+        let owner = self.topology.owner_at(sender, dial.to.ip())?;
+        if self.topology.sharing(owner).next().is_none() {
+            return Some(owner);
+        }
+        let all = [owner].into_iter().chain(self.topology.sharing(owner));
+        let mut all = all.filter(|node| *node != sender).peekable();
+        let (first, attempts) = (all.peek().copied(), self.attempts((sender, owner), dial));
+        let takes = |binding: &Binding| attempts.iter().any(|it| binding.takes(it.1, is_datagram));
+        all.find(|node| self.bindings(*node).iter().any(takes))
+            .or(first)
+    }
+
+    /// The nodes that get a datagram, each with its header there, and whether it is a multicast or a broadcast. That goes to all others in
+    /// the network of its interface, as on a bridge, and their sockets choose.
+    pub(crate) fn receivers(
+        &self,
+        sender: NodeId,
+        header: Header,
+    ) -> (Vec<(NodeId, Header)>, bool) {
+        let (from, to, is_refused) = (header.from, header.to, false);
+        let endpoint = header.interface.checked_sub(1);
+        let endpoint = endpoint.and_then(|place| self.topology.endpoints(sender).get(place));
+        let is_for_all = |own: &&Endpoint| {
+            let broadcasts = [Ipv4Addr::BROADCAST, own.interface.ipv4.broadcast()];
+            to.ip().is_multicast() || broadcasts.map(IpAddr::V4).contains(&to.ip())
+        };
+        let Some(own) = endpoint.filter(is_for_all) else {
+            let receiver = self.receiver(
+                sender,
+                Dial {
+                    from,
+                    to,
+                    is_refused,
+                },
+                true,
+            );
+            return (Vec::from_iter(receiver.map(|node| (node, header))), false);
+        };
+        let has_sockets = |node: &NodeId| !node.is_client() || self.system.client.program.is_some();
+        let others = self
+            .nodes
+            .keys()
+            .copied()
+            .filter(|node| *node != sender && has_sockets(node));
+        let copy = |node| {
+            let mut endpoints = self.topology.endpoints(node).iter();
+            let interface = 1 + endpoints.position(|it| it.network == own.network)?;
+            Some((
+                node,
+                Header {
+                    interface,
+                    ..header
+                },
+            ))
+        };
+        (others.filter_map(copy).collect(), true)
     }
 }

@@ -42,6 +42,8 @@ pub(crate) struct Options {
     pub(crate) convergence: Span,
     /// What a power loss keeps for certain: with `posix` only what was synced, or with `ext4` all that this file system keeps.
     pub(crate) file_system: FileSystem,
+    /// Whether the names of nodes resolve to their IPv6 addresses too.
+    pub(crate) enable_ipv6: bool,
     /// What the clocks show at the start, in UTC: a time, or a day, which begins at 23:00.
     pub(crate) date: Date,
     /// A compose file. Its services are the servers, in a class for each image, and `nodes` follows from it.
@@ -245,6 +247,7 @@ impl Default for Options {
             recovery: Span::secs(60),
             convergence: Span::secs(10),
             file_system: FileSystem::Posix,
+            enable_ipv6: false,
             date: Date::DEFAULT,
             compose: String::new(),
             history: String::new(),

@@ -183,6 +183,7 @@ impl SystemScenario {
         )?;
         (file.step.iter()).try_for_each(|it| system.check_step(source, &it.get_ref().action))?;
         scenario.start_seed = system.options.start_seed;
+        scenario.shared_interfaces = system.topology.owners.clone();
         scenario.ends_at_violation = !system.is_driven;
         scenario.waits_for_setup =
             system.options.times_from == TimesFrom::Setup || system.has_composer();

@@ -2,7 +2,6 @@
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::Ipv4Addr;
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -24,6 +23,7 @@ use super::evidence::Evidence;
 use super::mode::COMMANDS_SUCCEED;
 pub(crate) use super::network::Dial;
 use super::options::TimesFrom;
+use super::topology::Topology;
 use super::{composing, workload};
 use crate::container::service::Condition;
 use crate::harness::assertions::ASSERTION;
@@ -68,8 +68,9 @@ pub(crate) struct Run {
     pub(crate) system: Arc<Description>,
     /// They have their present addresses.
     pub(crate) nodes: Nodes,
-    /// The servers that have got a new address, in order, each with the one before.
-    pub(super) moves: Vec<(NodeId, Ipv4Addr)>,
+    pub(super) topology: Arc<Topology>,
+    /// What it was before each new address of a server.
+    pub(super) former_topologies: Vec<Arc<Topology>>,
     pub(crate) calls: (Calls, Stream),
     /// The number of the last client that is no reader.
     pub(crate) last_writer: u32,
@@ -207,7 +208,8 @@ impl Run {
             source: setup.source.clone(),
             attempts: BTreeMap::new(),
             nodes: system.nodes.clone(),
-            moves: Vec::new(),
+            topology: system.topology.clone(),
+            former_topologies: Vec::new(),
             setup_done: 0,
             overdue: None,
             lacks_signal: false,

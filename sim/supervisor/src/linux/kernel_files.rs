@@ -8,7 +8,6 @@ use nix::libc;
 use super::Machine;
 use super::clocks::{MILLISECOND, SECOND};
 use super::lookup::Special;
-use super::net::tables;
 use super::process::Process;
 use super::x86_64::PAGE_SIZE;
 
@@ -30,7 +29,9 @@ const OF_MACHINE: &[(&str, Text)] = &[
     ("proc/loadavg", |it| format!("0.00 0.00 0.00 1/1 {}\n", it.next_id - 1)),
     ("proc/meminfo", |_| memory()),
     ("proc/mounts", |_| MOUNTS.into()),
-    ("proc/net/dev", |_| tables::DEVICES.into()),
+    ("proc/net/dev", |it| it.objects.sockets.device_table()),
+    ("proc/net/if_inet6", |it| it.objects.sockets.ipv6_address_table()),
+    ("proc/net/ipv6_route", |it| it.objects.sockets.ipv6_route_table()),
     ("proc/net/route", |it| it.objects.sockets.route_table()),
     ("proc/net/tcp", |it| it.objects.sockets.ip_table(libc::AF_INET, libc::SOCK_STREAM)),
     ("proc/net/tcp6", |it| it.objects.sockets.ip_table(libc::AF_INET6, libc::SOCK_STREAM)),
@@ -43,6 +44,8 @@ const OF_MACHINE: &[(&str, Text)] = &[
     ("proc/sys/kernel/osrelease", |_| "6.1.0\n".into()),
     ("proc/sys/kernel/pid_max", |_| "4194304\n".into()),
     ("proc/sys/net/core/somaxconn", |_| "4096\n".into()),
+    ("proc/sys/net/ipv6/bindv6only", |_| "0\n".into()),
+    ("proc/sys/net/ipv6/conf/all/disable_ipv6", |_| "0\n".into()),
     ("proc/sys/vm/max_map_count", |_| "1048576\n".into()),
     ("proc/sys/vm/overcommit_memory", |_| "1\n".into()),
     ("proc/uptime", |it| format!("{0}.{1:02} {0}.{1:02}\n", it.clocks.now / SECOND, it.clocks.now % SECOND / TICK)),

@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{PipeReader, PipeWriter};
-use std::net::SocketAddrV4;
+use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -401,9 +401,7 @@ impl Machine {
         (self.segments, self.backings) = Default::default();
         self.objects.sockets.close_all();
         let departures = self.take_departures();
-        let ports = std::mem::take(&mut self.objects.sockets.bound_ports);
         self.objects = Objects::default();
-        self.objects.sockets.bound_ports = ports;
         self.objects.sockets.departures = departures;
         self.outputs.iter_mut().for_each(Output::close);
         NEVER
@@ -443,15 +441,21 @@ impl Machine {
 
     pub(crate) fn admit(
         &mut self,
-        from: SocketAddrV4,
-        port: u16,
+        from: SocketAddr,
+        to: SocketAddr,
         clock: Clock,
     ) -> Option<ConnectionId> {
         self.set_clock(clock);
         self.has_input = true;
-        self.objects
-            .sockets
-            .admit_remote(from, port, self.clocks.now)
+        self.objects.sockets.admit_remote(from, to, self.clocks.now)
+    }
+
+    pub(crate) fn bindings(&self) -> Vec<crate::Binding> {
+        self.objects.sockets.bindings()
+    }
+
+    pub(crate) fn set_foreign_bindings(&mut self, bindings: &[crate::Binding]) {
+        self.objects.sockets.foreign = bindings.to_vec();
     }
 
     pub(crate) fn listening_ports(&self) -> Vec<u16> {
@@ -483,7 +487,6 @@ impl Machine {
             report.exceeded_limits.insert(limit);
         }
         (report.shared_changes).clone_from(&self.overlay.0.ledger().mounts.shared_changes);
-        report.ipv6_only_ports = self.objects.sockets.bound_ports.ipv6_only();
         report.code_files.clone_from(&self.code_files.borrow());
         report
     }

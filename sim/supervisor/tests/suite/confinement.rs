@@ -2,13 +2,14 @@
 
 use std::fs;
 use std::io::{BufRead, BufReader, ErrorKind, Read};
-use std::net::TcpListener;
+use std::net::{TcpListener, UdpSocket};
 use std::os::unix::net::UnixListener;
 use std::process::{Command, Stdio};
 
 use netsplit_supervisor::{Directory, Ending};
 
 use crate::mapping::{self, Act};
+use crate::script::{Cluster, System};
 use crate::support::{Folder, PROBE, Run, launch, probe, shell, start};
 
 #[test]
@@ -86,6 +87,29 @@ fn sockets_reach_no_listener_and_are_reported() {
     unix.set_nonblocking(true).unwrap();
     assert_eq!(tcp.accept().unwrap_err().kind(), ErrorKind::WouldBlock);
     assert_eq!(unix.accept().unwrap_err().kind(), ErrorKind::WouldBlock);
+}
+
+#[test]
+fn guest_on_a_network_reaches_no_socket_of_the_kernel_in_either_family() {
+    for (family, loopback) in [("", "127.0.0.1:0"), ("6", "[::1]:0")] {
+        let listener = TcpListener::bind(loopback).unwrap();
+        let receiver = UdpSocket::bind(loopback).unwrap();
+        let (tcp, udp) = (
+            listener.local_addr().unwrap(),
+            receiver.local_addr().unwrap(),
+        );
+        Cluster::new(1).check(&format!(
+            "socket a tcp{family}; connect a {tcp} => ECONNREFUSED; bind a {tcp}; listen a; socket b udp{family}; sendto b x {udp};
+            socket d udp{family}; bind d {udp}; sendto b y {udp}; recv d 9 => 1 'y'"
+        ));
+        listener.set_nonblocking(true).unwrap();
+        receiver.set_nonblocking(true).unwrap();
+        assert_eq!(listener.accept().unwrap_err().kind(), ErrorKind::WouldBlock);
+        assert_eq!(
+            receiver.recv(&mut [0]).unwrap_err().kind(),
+            ErrorKind::WouldBlock
+        );
+    }
 }
 
 #[test]

@@ -13,9 +13,13 @@ mod errors;
 #[cfg(supervised)]
 mod files;
 #[cfg(supervised)]
+mod ipv6;
+#[cfg(supervised)]
 mod mapping;
 #[cfg(supervised)]
 mod mounts;
+#[cfg(supervised)]
+mod namespace;
 #[cfg(supervised)]
 mod network;
 #[cfg(supervised)]

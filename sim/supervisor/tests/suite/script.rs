@@ -1,13 +1,13 @@
 //! Runs scripts for the probe on the kernel and in guests, and compares what they print.
 //!
-//! Calls are separated by `;` or a new line. `HOST` stands for the node's own IP address, `&l` for the address of the socket
+//! Calls are separated by `;` or a new line. `HOST` and `HOST6` stand for the node's own IP addresses, `&l` for the address of the socket
 //! `l`, and `FOLDER` for a path that no other test has.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by a panic")]
 
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Write};
-use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::process::{Child, ChildStdout, Command, Stdio};
 
 use netsplit_supervisor::{Arrival, ConnectionId, Departure, Guest, Network, Segment, Start};
@@ -16,6 +16,8 @@ use crate::support::{Folder, PROBE, clock, probe};
 
 /// The result of a call that has not returned.
 pub(crate) const WAITS: &str = "waits";
+/// Scripts choose lower ports, and only where the kernel has no other process.
+const FIRST_EPHEMERAL_PORT: u16 = 1024;
 const IPS: [Ipv4Addr; 2] = [Ipv4Addr::new(10, 0, 0, 1), Ipv4Addr::new(10, 0, 0, 2)];
 
 pub(crate) fn calls(script: &str) -> impl Iterator<Item = &str> {
@@ -32,14 +34,19 @@ pub(crate) trait System {
     }
 
     fn call(&mut self, line: &str) -> String {
-        let line = line.replace("HOST", &self.host(line).to_string());
-        match line.split_once('&') {
-            Some((head, name)) => {
-                let address = self.exchange(&format!("name {name}"));
-                self.exchange(&format!("{head}{address}"))
-            }
-            None => self.exchange(&line),
-        }
+        let host = self.host(line);
+        let host6 = match host.is_loopback() {
+            true => Ipv6Addr::LOCALHOST,
+            false => Network::new(host).interfaces[0].ipv6.addr(),
+        };
+        let line = line
+            .replace("HOST6", &host6.to_string())
+            .replace("HOST", &host.to_string());
+        let words = Vec::from_iter(line.split(' ').map(|word| match word.strip_prefix('&') {
+            Some(name) => self.exchange(&format!("name {name}")),
+            None => word.to_owned(),
+        }));
+        self.exchange(&words.join(" "))
     }
 
     /// Makes calls of which each must succeed, or give the result that follows its `=>`.
@@ -64,7 +71,13 @@ pub(crate) struct Kernel(Child, BufReader<ChildStdout>);
 impl Kernel {
     pub(crate) fn new() -> Self {
         let mut command = Command::new(PROBE);
-        command.arg("script").stdin(Stdio::piped());
+        command.arg("script");
+        Self::of(command)
+    }
+
+    /// The same behind a command that ends by running it.
+    pub(crate) fn of(mut command: Command) -> Self {
+        command.stdin(Stdio::piped());
         let mut child = command.stdout(Stdio::piped()).spawn().unwrap();
         let stdout = BufReader::new(child.stdout.take().unwrap());
         Self(child, stdout)
@@ -127,13 +140,16 @@ impl Cluster {
 
     fn carry(&mut self, from: usize, departure: Departure) {
         let (to, now) = (1 - from, clock(self.now));
-        let source = |port| SocketAddrV4::new(IPS[from], port);
-        let host = |node: usize| (IPS[node], vec![format!("n{node}"), "all".to_owned()]);
+        let host = |node: usize| (IPS[node].into(), vec![format!("n{node}"), "all".to_owned()]);
         let (node, arrival) = match departure {
             Departure::Lookup => (from, Arrival::Hosts(vec![host(0), host(1)])),
-            Departure::Connect(_, _, address) if *address.ip() != IPS[to] => return,
-            Departure::Connect(id, port, address) => {
-                match self.guests[to].admit(source(port), address.port(), now) {
+            Departure::Connect(_, _, address)
+                if !Network::new(IPS[to]).interfaces[0].has(address.ip()) =>
+            {
+                return;
+            }
+            Departure::Connect(id, source, address) => {
+                match self.guests[to].admit(source, address, now) {
                     Some(other) => {
                         self.ends.extend([((from, id), other), ((to, other), id)]);
                         (from, Arrival::Connected(id))
@@ -145,9 +161,8 @@ impl Cluster {
                 Some(other) => (to, Arrival::Segment(*other, segment)),
                 None => return,
             },
-            Departure::Datagram(port, address, bytes) => {
-                (to, Arrival::Datagram(source(port), address.port(), bytes))
-            }
+            Departure::Datagram(..) if self.guests.len() == 1 => return,
+            Departure::Datagram(header, bytes) => (to, Arrival::Datagram(header, bytes)),
             _ => unreachable!(),
         };
         self.guests[node].deliver(&arrival, now);
@@ -210,12 +225,12 @@ impl System for Cluster {
     }
 }
 
-/// Replaces each IP address with its port by the order of its first appearance.
+/// Replaces each IP address with an ephemeral port by the order of its first appearance.
 fn mask(result: &str, seen: &mut Vec<SocketAddr>) -> String {
     let words = result
         .split(' ')
         .map(|word| match word.parse::<SocketAddr>() {
-            Ok(address) if address.port() != 0 => {
+            Ok(address) if address.port() >= FIRST_EPHEMERAL_PORT => {
                 seen.extend((!seen.contains(&address)).then_some(address));
                 format!("#{}", seen.iter().position(|it| *it == address).unwrap())
             }
@@ -239,6 +254,17 @@ fn await_state(kernel: &mut Kernel, line: &str, expected: &str) -> String {
 /// Requires equal results of the kernel and of so many guests. After each call it compares the `state` of the `watched` sockets.
 #[track_caller]
 pub(crate) fn compare(nodes: usize, watched: &[&str], script: &str) {
+    compare_with(Kernel::new, nodes, watched, script);
+}
+
+/// The same with a probe that the caller starts.
+#[track_caller]
+pub(crate) fn compare_with(
+    kernel: impl FnOnce() -> Kernel,
+    nodes: usize,
+    watched: &[&str],
+    script: &str,
+) {
     let folder = Folder::new();
     let script = format!("cd FOLDER; {script}").replace("FOLDER", folder.text());
     // Guests see the real folder, so they finish before the kernel changes it.
@@ -255,7 +281,7 @@ pub(crate) fn compare(nodes: usize, watched: &[&str], script: &str) {
         }
     }
     assert_eq!(cluster.guests[0].report().unsupported_calls, [].into());
-    let (mut kernel, mut seen, mut history) = (Kernel::new(), Vec::new(), String::new());
+    let (mut kernel, mut seen, mut history) = (kernel(), Vec::new(), String::new());
     for (line, simulated) in transcript {
         let is_state = line.starts_with("state");
         let real = match is_state {

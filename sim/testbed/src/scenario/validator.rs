@@ -166,6 +166,7 @@ impl<'a> Validator<'a> {
             survives: Vec::new(),
             inputs: std::collections::BTreeMap::new(),
             drivers: 0,
+            shared_interfaces: Default::default(),
             calm: self.recovery_scope(file.heal.as_ref())?,
             network,
             disk: self.disk(&file.disk, &machine)?,

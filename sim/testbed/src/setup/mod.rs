@@ -117,6 +117,8 @@ pub struct Setup {
     pub start_seed: Option<u64>,
     /// How many of its last servers only drive the others. Faults count them among the clients.
     pub drivers: usize,
+    /// The servers that use the network interfaces of another, each with that one. No fault of the network comes between them.
+    pub shared_interfaces: std::collections::BTreeMap<NodeId, NodeId>,
     /// Whether the history is checked while a run goes on, and a violation ends it.
     pub ends_at_violation: bool,
     /// The kinds of faults that the file itself lists for sweeps. A sweep must show that they affect the system.

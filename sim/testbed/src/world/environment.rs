@@ -298,7 +298,8 @@ impl<'a> Environment<'a> {
                 .map(|(slot, id)| Machine::new(of_start, slot, *id, setup))
                 .collect(),
             cpu_costs: setup.cpu.counts(),
-            network: Network::new(of_start, &setup.network, &zones, servers, kinds.0),
+            network: Network::new(of_start, &setup.network, &zones, servers, kinds.0)
+                .with_loopbacks(&ids, &setup.shared_interfaces),
             clogs: Clogs::default(),
             streams: Streams::new(setup.network.window, NodeIndex::new(&ids), ids.len()),
             dns: NameService::new(servers, ids.len()),

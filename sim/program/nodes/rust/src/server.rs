@@ -1,14 +1,16 @@
 //! A store with a log on disk and HTTP at port 80, and its client, for the tests of the mode `system`.
 //!
 //! - `serve [no-sync] [no-name-sync] [strict]`: `strict` exits if its log is damaged. A request to `/accept/..` gets 202 and is
-//!   done later, and `/moved/..` redirects with 307
+//!   done later, and `/moved/..` redirects with 307. The variable `LISTEN` has its address
 //! - `serve redis [no-sync]`: the same store at port 6379, with `RPUSH` and `LRANGE` between `MULTI` and `EXEC`
 //! - `gossip [FLAG..] [PEER..]`: another store, of texts, which replicates
 //! - `ask SERVER METHOD PATH BODY`: one request; fails unless the status is 200
 //! - `client [no-delete]`: takes operations as JSON lines
+//! - `net STEP..`: looks at its network
 //! - `write FILE TEXT`, `exit CODE`
 
 mod gossip;
+mod network;
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -182,7 +184,8 @@ fn converse_as_redis(mut stream: &TcpStream, store: &Mutex<Store>) -> io::Result
 fn serve(flags: &[&str]) -> io::Result<()> {
     let store = Arc::new(Mutex::new(Store::open(flags)?));
     let is_redis = flags.contains(&"redis");
-    let listener = TcpListener::bind(("0.0.0.0", if is_redis { 6379 } else { 80 }))?;
+    let host = env::var("LISTEN").unwrap_or("0.0.0.0".to_owned());
+    let listener = TcpListener::bind((host, if is_redis { 6379 } else { 80 }))?;
     let greeting = fs::read_to_string("greeting").unwrap_or_default();
     eprintln!(
         "{greeting}{}",
@@ -238,6 +241,7 @@ fn main() {
         ["gossip", ref arguments @ ..] => gossip::serve(arguments),
         ["ask", server, method, path, body] => ask(server, method, path, body).map(drop),
         ["client", ref flags @ ..] => client(flags),
+        ["net", ref steps @ ..] => network::run(steps),
         ["write", file, text] => fs::write(file, text),
         ["exit", code] => {
             eprintln!("last words");

@@ -63,7 +63,7 @@ fn shell(folder: &Folder, script: &str) {
     assert!(status.is_ok_and(|status| status.success()), "{script}");
 }
 
-fn built() -> Folder {
+pub(crate) fn built() -> Folder {
     let folder = Folder::new();
     shell(&folder, BUILD);
     folder

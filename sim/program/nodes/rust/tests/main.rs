@@ -11,6 +11,7 @@ mod images;
 mod last_write_wins;
 mod matrix;
 mod misbehaviour;
+mod networks;
 mod operators;
 mod relays;
 mod scenario;
@@ -61,6 +62,7 @@ fn main() -> ExitCode {
         workloads::all,
         faults::all,
         misbehaviour::all,
+        networks::all,
         operators::all,
         abandoning::all,
         commands::all,

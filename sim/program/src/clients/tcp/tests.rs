@@ -56,13 +56,21 @@ impl<C: Client> Host<C> {
     /// What the client does, in words.
     fn call(&mut self, work: impl FnOnce(&mut C, &mut Io<'_>)) -> String {
         let (id, (wall, mono)) = (NodeId::server(1), (Time::ZERO, Time::ZERO));
-        let (address, class) = (Ipv4Addr::LOCALHOST, "store".into());
+        let (address, class) = (std::net::Ipv4Addr::LOCALHOST, "store".into());
         let mut io = Io {
             now: Now { wall, mono },
             me: NodeId::client(1),
             server: id,
             named_server: None,
-            nodes: &BTreeMap::from([(id, Node { id, address, class })]),
+            nodes: &BTreeMap::from([(
+                id,
+                Node {
+                    id,
+                    address,
+                    address6: address.to_ipv6_mapped(),
+                    class,
+                },
+            )]),
             asked: &[id],
             open: self.open.as_ref().map(|(id, call)| (*id, call)),
             abandonment: None,

@@ -1,4 +1,4 @@
-//! The `ioctl` calls that describe network interfaces. They show the same two as netlink does.
+//! The `ioctl` calls that describe network interfaces. They show the same as netlink does.
 
 use std::net::Ipv4Addr;
 
@@ -27,19 +27,13 @@ fn socket_address(ip: Ipv4Addr) -> Vec<u8> {
 
 impl Machine {
     pub(super) fn interface_control(&self, command: u64, address: u64) -> Answer {
-        let interfaces = [
-            (1_u32, "lo", libc::IFF_LOOPBACK, Ipv4Addr::LOCALHOST),
-            (
-                2,
-                "eth0",
-                libc::IFF_BROADCAST,
-                self.objects.sockets.own_ip(),
-            ),
-        ];
+        let mut interfaces = (1_u32..).zip(self.objects.sockets.interfaces());
         let tracee = self.tracee();
         if command == libc::SIOCGIFCONF {
             let [room, buffer] = tracee.read_words(address)?;
-            let mut list = (interfaces.map(|it| record(it.1, &socket_address(it.3)))).concat();
+            let records =
+                interfaces.flat_map(|(_, it)| record(&it.name, &socket_address(it.ipv4.addr())));
+            let mut list = Vec::from_iter(records);
             if buffer != 0 {
                 list.truncate(room as u32 as usize / REQUEST_SIZE * REQUEST_SIZE);
             }
@@ -51,26 +45,23 @@ impl Machine {
             libc::SIOCGIFNAME => asked[libc::IFNAMSIZ..].starts_with(&index.to_le_bytes()),
             _ => asked.starts_with(name.as_bytes()) && asked[name.len()] == 0,
         };
-        let interface = interfaces.into_iter().find(|it| is_meant(it.0, it.1));
-        let (index, name, flag, ip) = interface.ok_or(Errno::ENODEV)?;
+        let interface = interfaces.find(|it| is_meant(it.0, &it.1.name));
+        let (index, interface) = interface.ok_or(Errno::ENODEV)?;
         let value = match command {
             libc::SIOCGIFNAME | libc::SIOCGIFINDEX => index.to_le_bytes().into(),
-            libc::SIOCGIFFLAGS => (flag | libc::IFF_UP | libc::IFF_RUNNING)
-                .to_le_bytes()
-                .into(),
-            libc::SIOCGIFADDR => socket_address(ip),
-            libc::SIOCGIFNETMASK => socket_address(Ipv4Addr::new(255, 0, 0, 0)),
-            libc::SIOCGIFBRDADDR => socket_address(ip | Ipv4Addr::new(0, 255, 255, 255)),
+            libc::SIOCGIFFLAGS => interface.flags().to_le_bytes().into(),
+            libc::SIOCGIFADDR => socket_address(interface.ipv4.addr()),
+            libc::SIOCGIFNETMASK => socket_address(interface.ipv4.netmask()),
+            libc::SIOCGIFBRDADDR => socket_address(interface.ipv4.broadcast()),
             libc::SIOCGIFMTU => 1500_u32.to_le_bytes().into(),
-            libc::SIOCGIFHWADDR if ip == Ipv4Addr::LOCALHOST => {
-                libc::ARPHRD_LOOPBACK.to_le_bytes().into()
-            }
-            // Programs derive the ids of nodes from it, so each node has its own.
             libc::SIOCGIFHWADDR => {
-                [&libc::ARPHRD_ETHER.to_le_bytes()[..], &[2, 0], &ip.octets()].concat()
+                let (kind, address) = interface.hardware();
+                [&kind.to_le_bytes()[..], &address].concat()
             }
             _ => return fail(Errno::EINVAL),
         };
-        tracee.write(address, &record(name, &value)).and(DONE)
+        tracee
+            .write(address, &record(&interface.name, &value))
+            .and(DONE)
     }
 }

@@ -167,7 +167,7 @@ table! { |m, call|
         SYS_sync_file_range(Fd fd, Size, Size, Int) => m.object_id(fd).and(DONE);
     }
     Sockets {
-        /// TCP and UDP to other nodes over IPv4. Within the node also IPv6, Unix sockets and the netlink of routes and of sockets. TCP has no `TIME_WAIT`
+        /// TCP and UDP to other nodes, over IPv4 and IPv6. Within the node also Unix sockets and the netlink of routes and of sockets. TCP has no `TIME_WAIT`
         /// and no urgent data. In the mode `program` it fails.
         SYS_socket(FAMILY, SOCK, Int) => m.new_socket(call);
         SYS_socketpair(FAMILY family, SOCK flags, Int, Pair ends) => m.socket_pair(family as i32, flags, ends);
@@ -181,11 +181,11 @@ table! { |m, call|
         SYS_getsockopt(Fd, LEVEL, Int, Ptr, Ptr) => m.get_option(call);
         /// The backlog has no limit.
         SYS_listen(Fd fd, Int) Prepares => m.socket_id(fd).and_then(|id| m.objects.sockets.listen(id)).and(DONE);
-        /// Options of addresses, timeouts, keepalives, `TCP_USER_TIMEOUT` and `SO_LINGER` have an effect. Sizes of buffers and `SO_RCVLOWAT` have none.
+        /// Options of addresses, multicast, broadcast, hop limits, traffic classes, timeouts, keepalives, `TCP_USER_TIMEOUT` and `SO_LINGER` have an effect. Sizes of buffers and `SO_RCVLOWAT` have none.
         SYS_setsockopt(Fd, LEVEL, Int, Bytes, Int) => m.set_option(call);
         /// A datagram to a closed port of another node is lost without an error. Queues of Unix datagrams have no limit.
         SYS_sendto(Fd, Bytes, Size, MSG, Addr, Int) Restarts => m.socket_transfer(call);
-        /// Unix sockets pass descriptors.
+        /// Unix sockets pass descriptors. Datagrams have the control data `PKTINFO`, hop limit and traffic class.
         SYS_sendmsg(Fd, Message header, MSG flags) Restarts => m.message(call, header, flags);
         SYS_recvfrom(Fd, Filled, Size, MSG, FilledAddr, Ptr) Restarts => m.socket_transfer(call);
         SYS_recvmsg(Fd, FilledMessage header, MSG flags) Restarts => m.message(call, header, flags);

@@ -1,6 +1,6 @@
 //! The address of a socket, and its form as a `sockaddr`.
 
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, SocketAddrV6};
 
 use nix::errno::Errno;
 use nix::libc;
@@ -17,10 +17,19 @@ pub(crate) enum Address {
     Unix(Vec<u8>, u64),
 }
 
-/// Whether a socket that is bound to `bound` takes what comes for `ip`.
-pub(super) fn covers(bound: IpAddr, is_v6_only: bool, ip: IpAddr) -> bool {
-    let has_family = bound.is_ipv4() == ip.is_ipv4() || bound.is_ipv6() && !is_v6_only;
-    bound == ip || bound.is_unspecified() && has_family
+/// An address as a socket of IPv6 sees it.
+pub(crate) fn as_ipv6(ip: IpAddr) -> Ipv6Addr {
+    match ip {
+        IpAddr::V4(ip) => ip.to_ipv6_mapped(),
+        IpAddr::V6(ip) => ip,
+    }
+}
+
+pub(super) fn octets(ip: IpAddr) -> Vec<u8> {
+    match ip {
+        IpAddr::V4(ip) => ip.octets().to_vec(),
+        IpAddr::V6(ip) => ip.octets().to_vec(),
+    }
 }
 
 impl From<SocketAddr> for Address {
@@ -62,9 +71,17 @@ impl Address {
         let (given, rest) = bytes.split_first_chunk().ok_or(Errno::EINVAL)?;
         let ip = |ip: Option<IpAddr>| -> Result<Self> {
             let ip = ip.ok_or(Errno::EINVAL)?.to_canonical();
-            Ok(Self::Ip(
-                (ip, u16::from_be_bytes([rest[0], rest[1]])).into(),
-            ))
+            let port = u16::from_be_bytes([rest[0], rest[1]]);
+            let scope = rest.get(22..).and_then(<[u8]>::first_chunk);
+            Ok(Self::Ip(match (ip, scope) {
+                // Only the groups of one interface or one link have a scope, which is the index of the interface.
+                (IpAddr::V6(ip), Some(scope))
+                    if matches!(ip.segments()[0] & 0xff0f, 0xff01 | 0xff02) =>
+                {
+                    SocketAddrV6::new(ip, port, 0, u32::from_le_bytes(*scope)).into()
+                }
+                _ => (ip, port).into(),
+            }))
         };
         match (i32::from(u16::from_le_bytes(*given)), family) {
             (libc::AF_UNSPEC, _) | (_, libc::AF_NETLINK) => Ok(Self::None),
@@ -97,11 +114,17 @@ impl Address {
                 [&it.port().to_be_bytes()[..], &it.ip().octets(), &[0; 8]].concat()
             }
             (Self::Ip(it), _) => {
-                let ip = match it.ip() {
-                    IpAddr::V4(ip) => ip.to_ipv6_mapped(),
-                    IpAddr::V6(ip) => ip,
+                let scope = match it {
+                    SocketAddr::V4(_) => [0; 4],
+                    SocketAddr::V6(it) => it.scope_id().to_le_bytes(),
                 };
-                [&it.port().to_be_bytes()[..], &[0; 4], &ip.octets(), &[0; 4]].concat()
+                [
+                    &it.port().to_be_bytes()[..],
+                    &[0; 4],
+                    &as_ipv6(it.ip()).octets(),
+                    &scope,
+                ]
+                .concat()
             }
         };
         [&(family as u16).to_le_bytes()[..], &rest].concat()

@@ -4,29 +4,31 @@
 //! its peer has room, and the caller holds what is on its way.
 
 mod address;
-mod bound_ports;
 mod datagram;
+mod groups;
 mod names;
 mod netlink;
+mod routing;
 mod socket;
 mod stream;
-pub(crate) mod tables;
+mod tables;
 mod timeouts;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::net::{IpAddr, SocketAddr};
 use std::rc::Rc;
 
 use nix::errno::Errno;
 use nix::libc;
 
-use self::bound_ports::BoundPorts;
 use super::failure::{Result, fail};
 use super::objects::ObjectId;
-use crate::{Arrival, Departure, Network};
+use crate::{Arrival, Binding, Departure, Header, Interface, Network};
 
-pub(crate) use address::Address;
+pub(crate) use address::{Address, as_ipv6};
+pub(crate) use groups::{Filter, GroupRequest};
 pub(crate) use names::{SERVER_USER, system_files};
+pub(crate) use routing::SendOptions;
 pub(crate) use socket::{Packet, Peer, Socket, State};
 pub(crate) use tables::socket_inode;
 
@@ -40,7 +42,7 @@ const EPHEMERAL_PORTS: std::ops::Range<u16> = 32_768..61_000;
 pub(crate) struct Sockets {
     all: BTreeMap<SocketId, Socket>,
     next_id: SocketId,
-    /// Without one, a guest has socket pairs only.
+    /// Without one, a guest has socket pairs only. Its interfaces begin with `lo`.
     pub(crate) network: Option<Rc<Network>>,
     /// Counts the ephemeral ports, from a random one.
     ports: u64,
@@ -49,8 +51,9 @@ pub(crate) struct Sockets {
     /// The sockets that have sent bytes which may not have arrived.
     sending: BTreeSet<SocketId>,
     /// The queries that wait for the name service, each with its sender.
-    queries: VecDeque<(Address, Vec<u8>)>,
-    pub(crate) bound_ports: BoundPorts,
+    queries: VecDeque<(SocketAddr, Vec<u8>)>,
+    /// The bindings of other guests with the same interfaces.
+    pub(crate) foreign: Vec<Binding>,
     pub(crate) departures: Vec<Departure>,
     /// Objects that were on their way to a socket that is closed.
     pub(crate) undelivered: Vec<ObjectId>,
@@ -58,7 +61,11 @@ pub(crate) struct Sockets {
 
 impl Sockets {
     pub(crate) fn join(&mut self, network: &Network, draw: u64) {
-        (self.network, self.ports) = (Some(Rc::new(network.clone())), draw >> 32);
+        let mut network = network.clone();
+        network
+            .interfaces
+            .insert(routing::LOOPBACK, Interface::loopback());
+        (self.network, self.ports) = (Some(Rc::new(network)), draw >> 32);
     }
 
     pub(crate) fn add(&mut self, socket: Socket) -> SocketId {
@@ -81,44 +88,19 @@ impl Sockets {
         self.all.get_mut(&id).ok_or(Errno::EBADF.into())
     }
 
-    pub(crate) fn own_ip(&self) -> Ipv4Addr {
-        self.network
-            .as_ref()
-            .map_or(Ipv4Addr::LOCALHOST, |it| it.address)
+    /// The address from which a socket sends, with this source. It gets a port if it has none.
+    fn source(&mut self, id: SocketId, ip: IpAddr) -> Result<SocketAddr> {
+        Ok(SocketAddr::new(ip, self.bind_anywhere(id)?.port()))
     }
 
-    fn is_own(&self, ip: IpAddr) -> bool {
-        match ip {
-            IpAddr::V4(ip) => ip == self.own_ip() || ip.is_loopback(),
-            IpAddr::V6(ip) => ip.is_loopback(),
-        }
+    pub(crate) fn bindings(&self) -> Vec<Binding> {
+        let open = (self.all.values()).filter(|it| it.is_datagram() || it.is_listening());
+        Vec::from_iter(open.filter_map(|it| Some(it.binding(it.local.ip()?))))
     }
 
-    /// The other node that a socket reaches at an address, or `None` for this one.
-    fn route(&self, id: SocketId, to: IpAddr) -> Result<Option<Ipv4Addr>> {
-        if self.is_own(to) {
-            return Ok(None);
-        }
-        let ip = match to {
-            IpAddr::V4(ip) if ip.octets()[0] == self.own_ip().octets()[0] => ip,
-            _ => return fail(Errno::ENETUNREACH),
-        };
-        match self.get(id)?.local.ip().map(|it| it.ip()) {
-            Some(from) if !from.is_unspecified() && from != self.own_ip() => fail(Errno::EINVAL),
-            _ => Ok(Some(ip)),
-        }
-    }
-
-    /// The address from which a socket sends to `to`. It gets a port if it has none.
-    fn source(&mut self, id: SocketId, to: IpAddr) -> Result<SocketAddr> {
-        let bound = self.bind_anywhere(id)?;
-        let ip = match to {
-            _ if !bound.ip().is_unspecified() => bound.ip(),
-            IpAddr::V6(_) => to,
-            IpAddr::V4(to) if to.is_loopback() => Ipv4Addr::LOCALHOST.into(),
-            IpAddr::V4(_) => self.own_ip().into(),
-        };
-        Ok(SocketAddr::new(ip, bound.port()))
+    /// Whether another guest with the same interfaces takes what is sent to an address.
+    fn is_foreign(&self, to: SocketAddr, is_datagram: bool) -> bool {
+        self.foreign.iter().any(|it| it.takes(to, is_datagram))
     }
 
     /// The address of a socket, which is bound to any port if it has none.
@@ -135,9 +117,14 @@ impl Sockets {
         if self.get(id)?.local != Address::None {
             return fail(Errno::EINVAL);
         }
-        let chosen = address.ip().filter(|address| address.port() != 0);
         if let Address::Ip(wanted) = &mut address {
-            if !wanted.ip().is_unspecified() && !self.is_own(wanted.ip()) {
+            let (socket, ip) = (self.get(id)?, wanted.ip());
+            if ip.is_ipv4() && socket.is_v6_only()
+                || ip.is_ipv6() && ip.is_multicast() && !socket.is_datagram()
+            {
+                return fail(Errno::EINVAL);
+            }
+            if !ip.is_unspecified() && self.interface_with(ip).is_none() && !self.is_group(ip) {
                 return fail(Errno::EADDRNOTAVAIL);
             }
             if wanted.port() == 0 {
@@ -146,19 +133,14 @@ impl Sockets {
         }
         self.check_free(id, &address)?;
         let socket = self.get_mut(id)?;
-        (socket.local, socket.bound) = (address.clone(), address);
-        chosen.map_or(Ok(()), |address| self.note_bound(id, address))
-    }
-
-    /// Notes a port that a server has chosen.
-    fn note_bound(&mut self, id: SocketId, address: SocketAddr) -> Result<()> {
-        let (socket, port) = (self.get(id)?, address.port());
-        let kind = socket.kind;
-        if socket.receives(&Address::Ip((self.own_ip(), port).into())) {
-            self.bound_ports.add_ipv4(port, kind);
-        } else if address.ip().is_unspecified() {
-            self.bound_ports.add_ipv6_only(port, kind);
+        if address
+            .ip()
+            .is_some_and(|it| it.is_ipv6() && !it.ip().is_unspecified())
+        {
+            let option = (libc::IPPROTO_IPV6, libc::IPV6_V6ONLY);
+            socket.options.insert(option, 1_i32.to_le_bytes().to_vec());
         }
+        (socket.local, socket.bound) = (address.clone(), address);
         Ok(())
     }
 
@@ -167,7 +149,8 @@ impl Sockets {
             self.ports += 1;
             let port = EPHEMERAL_PORTS.start + (self.ports % EPHEMERAL_PORTS.len() as u64) as u16;
             let has_it = |socket: &Socket| socket.local.ip().is_some_and(|it| it.port() == port);
-            if !self.all.values().any(has_it) {
+            let is_foreign = self.foreign.iter().any(|it| it.address.port() == port);
+            if !is_foreign && !self.all.values().any(has_it) {
                 return Ok(port);
             }
         }
@@ -177,34 +160,35 @@ impl Sockets {
     /// Refuses an address that another socket has, unless both have agreed to share it.
     fn check_free(&self, id: SocketId, address: &Address) -> Result<()> {
         let socket = self.get(id)?;
-        let conflicts = |other: &Socket| {
-            let both = |option| {
-                [socket, other]
-                    .iter()
-                    .all(|it| it.is_set(libc::SOL_SOCKET, option))
-            };
-            let is_listener = matches!(other.state, State::Listening { .. });
-            let is_shared = both(libc::SO_REUSEPORT) || both(libc::SO_REUSEADDR) && !is_listener;
-            match (address, &other.local) {
-                (Address::Ip(wanted), Address::Ip(taken)) => {
-                    let overlaps = other.receives(address)
-                        || address::covers(wanted.ip(), socket.is_v6_only(), taken.ip());
-                    other.kind == socket.kind
-                        && wanted.port() == taken.port()
-                        && overlaps
-                        && !is_shared
-                }
-                _ => other.bound == *address && other.kind == socket.kind,
+        let mut others = self.all.iter().filter(|it| *it.0 != id).map(|it| it.1);
+        let is_taken = match address.ip().map(|wanted| socket.binding(wanted)) {
+            Some(wanted) => {
+                let at_port = |other: &Socket| {
+                    let taken = other
+                        .local
+                        .ip()
+                        .filter(|it| it.port() == wanted.address.port());
+                    Some(other.binding(taken?))
+                };
+                let mut taken = others
+                    .filter_map(at_port)
+                    .chain(self.foreign.iter().copied());
+                taken.any(|other| {
+                    let overlaps = other.takes(wanted.address, wanted.is_datagram)
+                        || wanted.takes(other.address, other.is_datagram);
+                    overlaps && !(0..2).any(|it| wanted.reuses[it] && other.reuses[it])
+                })
             }
+            None => others.any(|other| other.bound == *address && other.kind == socket.kind),
         };
-        let mut others = self.all.iter().filter(|(other, _)| **other != id);
-        match others.any(|(_, other)| conflicts(other)) {
+        match is_taken {
             true => fail(Errno::EADDRINUSE),
             false => Ok(()),
         }
     }
 
-    /// The socket that takes what comes for an address. The most specific ones go first, and share by the port of the sender.
+    /// The socket that takes what comes for an address. The most specific ones go first. With `SO_REUSEPORT` they share by the port
+    /// of the sender, and otherwise the newest takes all.
     fn receiver(
         &self,
         to: &Address,
@@ -214,6 +198,10 @@ impl Sockets {
         let mut all = Vec::from_iter(self.all.iter().filter(|it| it.1.receives(to) && fits(it.1)));
         if all.iter().any(|it| it.1.local == *to) {
             all.retain(|it| it.1.local == *to);
+        }
+        let (newest, socket) = all.last()?;
+        if !socket.is_set(libc::SOL_SOCKET, libc::SO_REUSEPORT) {
+            return Some(**newest);
         }
         let turn = usize::from(from.ip().map_or(0, |it| it.port()));
         Some(*all.get(turn.checked_rem(all.len())?)?.0)
@@ -242,18 +230,14 @@ impl Sockets {
             Arrival::Hosts(hosts) => {
                 for (sender, query) in std::mem::take(&mut self.queries) {
                     if let Some(answer) = names::answer(&query, &hosts) {
-                        self.queue_datagram(
-                            &sender,
-                            Packet::new(answer, names::NAME_SERVER.into()),
-                        );
+                        self.queue_datagram(Header::new(names::NAME_SERVER, sender), answer);
                     }
                 }
             }
-            Arrival::Datagram(from, port, bytes) => {
-                self.bound_ports.on_arrival(port, libc::SOCK_DGRAM);
-                let to = Address::Ip((self.own_ip(), port).into());
-                self.queue_datagram(&to, Packet::new(bytes, Address::Ip(from.into())));
+            Arrival::Datagram(header, bytes) if self.is_group(header.to.ip()) => {
+                self.queue_copies(header, &bytes);
             }
+            Arrival::Datagram(header, bytes) => self.queue_datagram(header, bytes),
         }
     }
 

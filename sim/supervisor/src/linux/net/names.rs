@@ -6,6 +6,7 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::rc::Rc;
 
+use super::address::octets;
 use crate::{Hosts, Network};
 
 pub(super) const NAME_SERVER: SocketAddr =
@@ -13,6 +14,7 @@ pub(super) const NAME_SERVER: SocketAddr =
 
 const TYPE_A: u8 = 1;
 const TYPE_PTR: u8 = 12;
+const TYPE_AAAA: u8 = 28;
 
 /// The user and the group of a guest on a network. Many servers refuse to run as root, and a run must not depend on who starts it.
 pub(crate) const SERVER_USER: u32 = 1000;
@@ -24,7 +26,11 @@ pub(crate) fn system_files(
     is_rooted: bool,
 ) -> BTreeMap<PathBuf, Rc<[u8]>> {
     // Other names can fail or change, and some runtimes read this file only once.
-    let hosts = format!("127.0.0.1 localhost\n{} {name}\n", network.address);
+    let further = (network.hosts.iter()).map(|(ip, names)| format!("{ip} {}\n", names.join(" ")));
+    let own = (network.interfaces.iter()).map(|it| format!("{} {name}\n", it.ipv4.addr()));
+    let alone = (network.interfaces.is_empty()).then(|| format!("127.0.1.1 {name}\n"));
+    let hosts =
+        "127.0.0.1 localhost\n".to_owned() + &String::from_iter(further.chain(own).chain(alone));
     let users = format!(
         "root:x:0:0::/root:/bin/sh\nnode:x:{SERVER_USER}:{SERVER_USER}::/tmp:/bin/sh\nnobody:x:65534:65534::/nonexistent:/bin/false\n"
     );
@@ -49,7 +55,22 @@ pub(crate) fn system_files(
     files.into_iter().take(count).map(file).collect()
 }
 
-/// The response to a DNS query (RFC 1035, section 4). Hosts have records of the types A and PTR.
+/// The address whose name a query for `NAME.in-addr.arpa` or `NAME.ip6.arpa` asks for.
+fn reversed(name: &[u8]) -> Option<IpAddr> {
+    let name = str::from_utf8(name).ok()?.to_ascii_lowercase();
+    let forwards = |labels: &str, glue| Vec::from_iter(labels.rsplit('.')).join(glue);
+    match name.strip_suffix(".ip6.arpa") {
+        Some(digits) => {
+            let bits = u128::from_str_radix(&forwards(digits, ""), 16).ok()?;
+            Some(IpAddr::V6(bits.into()))
+        }
+        None => forwards(name.strip_suffix(".in-addr.arpa")?, ".")
+            .parse()
+            .ok(),
+    }
+}
+
+/// The response to a DNS query (RFC 1035, section 4). Hosts have records of the types A, AAAA and PTR.
 pub(super) fn answer(query: &[u8], hosts: &Hosts) -> Option<Vec<u8>> {
     let (mut labels, mut end) = (Vec::new(), 12);
     while let length @ 1.. = usize::from(*query.get(end)?) {
@@ -61,17 +82,16 @@ pub(super) fn answer(query: &[u8], hosts: &Hosts) -> Option<Vec<u8>> {
     let mut records = Vec::from_iter(
         is_asked("localhost").then(|| (TYPE_A, Ipv4Addr::LOCALHOST.octets().to_vec())),
     );
+    let reversed = reversed(&name);
     for (ip, names) in hosts {
-        let [a, b, c, d] = ip.octets();
+        let kind = if ip.is_ipv4() { TYPE_A } else { TYPE_AAAA };
         records.extend(
             names
                 .iter()
                 .any(|it| is_asked(it))
-                .then(|| (TYPE_A, vec![a, b, c, d])),
+                .then(|| (kind, octets(*ip))),
         );
-        let first = names
-            .first()
-            .filter(|_| is_asked(&format!("{d}.{c}.{b}.{a}.in-addr.arpa")));
+        let first = names.first().filter(|_| reversed == Some(*ip));
         let label = |label: &str| [&[label.len() as u8], label.as_bytes()].concat();
         records.extend(first.map(|name| {
             (
@@ -83,7 +103,9 @@ pub(super) fn answer(query: &[u8], hosts: &Hosts) -> Option<Vec<u8>> {
     let no_such_name = if records.is_empty() { 3 } else { 0 };
     records.retain(|it| query[end + 1..end + 3] == [0, it.0]);
     let flags = [0x84 | query[2] & 1, 0x80 | no_such_name];
-    let counts = [0, 1, 0, records.len() as u8, 0, 0, 0, 0];
+    let counts = [1, records.len() as u16, 0, 0]
+        .map(u16::to_be_bytes)
+        .concat();
     let mut response = [&query[..2], &flags, &counts, question].concat();
     for (kind, data) in records {
         // The name of the question, the type, class IN, 30 seconds to live, the length.

@@ -1,14 +1,18 @@
-//! What netlink tells a guest: its interfaces `lo` and `eth0` and their routes, as `getifaddrs` and `ip` ask, and its sockets, as `ss` does.
+//! What netlink tells a guest: its interfaces and their routes, as `getifaddrs` and `ip` ask, and its sockets, as `ss` does.
 
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::net::{IpAddr, SocketAddr};
 
+use ipnet::IpNet;
 use nix::libc;
 
-use super::tables::{Row, gateway, subnet};
+use super::address::octets;
+use super::tables::{RouteRow, Row};
 use super::{SERVER_USER, Sockets};
+use crate::Interface;
 
-/// The size of an `nlmsghdr`.
+/// The sizes of an `nlmsghdr` and of an `rtmsg`.
 const HEADER: usize = 16;
+const ROUTE_HEADER: usize = 12;
 
 /// The kind of a request for sockets, and of each answer.
 const SOCK_DIAG_BY_FAMILY: u16 = 20;
@@ -28,84 +32,95 @@ fn attribute(kind: u16, value: &[u8]) -> Vec<u8> {
     bytes
 }
 
-#[derive(Clone, Copy)]
-struct Interface {
-    index: u32,
-    name: &'static [u8],
-    ip: Ipv4Addr,
+/// The value of an attribute in a list of them.
+fn attribute_in(mut bytes: &[u8], wanted: u16) -> Option<&[u8]> {
+    loop {
+        let [a, b, c, d] = *bytes.first_chunk()?;
+        let length = usize::from(u16::from_le_bytes([a, b]));
+        let value = bytes.get(4..length)?;
+        if u16::from_le_bytes([c, d]) == wanted {
+            return Some(value);
+        }
+        bytes = bytes.get(length.next_multiple_of(4)..)?;
+    }
 }
 
-impl Interface {
-    fn link(self) -> Body {
-        let [a, b, c, d] = self.ip.octets();
-        let (kind, flag, hardware) = match self.ip.is_loopback() {
-            true => (libc::ARPHRD_LOOPBACK, libc::IFF_LOOPBACK, [0; 6]),
-            false => (libc::ARPHRD_ETHER, libc::IFF_BROADCAST, [2, 0, a, b, c, d]),
-        };
-        let flags = flag | libc::IFF_UP | libc::IFF_RUNNING | HAS_CARRIER;
-        let head = [u32::from(kind) << 16, self.index, flags as u32, 0].map(u32::to_le_bytes);
-        let parts = [
-            head.concat(),
-            attribute(libc::IFLA_IFNAME, self.name),
-            attribute(libc::IFLA_MTU, &1500_u32.to_le_bytes()),
-            attribute(libc::IFLA_TXQLEN, &1000_u32.to_le_bytes()),
-            attribute(libc::IFLA_OPERSTATE, &[OPERATING]),
-            attribute(libc::IFLA_ADDRESS, &hardware),
-        ];
-        (libc::RTM_NEWLINK, parts.concat())
+fn family_of(subnet: IpNet) -> u8 {
+    match subnet {
+        IpNet::V4(_) => libc::AF_INET as u8,
+        IpNet::V6(_) => libc::AF_INET6 as u8,
     }
+}
 
-    fn address(self) -> Body {
-        let scope = if self.ip.is_loopback() {
-            libc::RT_SCOPE_HOST
-        } else {
-            libc::RT_SCOPE_UNIVERSE
-        };
-        let head = [
-            [libc::AF_INET as u8, 8, libc::IFA_F_PERMANENT as u8, scope],
-            self.index.to_le_bytes(),
-        ];
-        let ips = [libc::IFA_ADDRESS, libc::IFA_LOCAL].map(|it| attribute(it, &self.ip.octets()));
-        (
-            libc::RTM_NEWADDR,
-            [
-                head.concat(),
-                ips.concat(),
-                attribute(libc::IFA_LABEL, self.name),
-            ]
-            .concat(),
-        )
+fn label(interface: &Interface) -> Vec<u8> {
+    [interface.name.as_bytes(), &[0]].concat()
+}
+
+fn link((index, interface): (u32, &Interface)) -> Body {
+    let ((kind, hardware), flags) = (interface.hardware(), interface.flags() | HAS_CARRIER);
+    let head = [u32::from(kind) << 16, index, flags as u32, 0].map(u32::to_le_bytes);
+    let parts = [
+        head.concat(),
+        attribute(libc::IFLA_IFNAME, &label(interface)),
+        attribute(libc::IFLA_MTU, &1500_u32.to_le_bytes()),
+        attribute(libc::IFLA_TXQLEN, &1000_u32.to_le_bytes()),
+        attribute(libc::IFLA_OPERSTATE, &[OPERATING]),
+        attribute(libc::IFLA_ADDRESS, &hardware),
+    ];
+    (libc::RTM_NEWLINK, parts.concat())
+}
+
+fn address((index, interface): (u32, &Interface), own: IpNet) -> Body {
+    let scope = match interface.is_loopback() {
+        true => libc::RT_SCOPE_HOST,
+        false => libc::RT_SCOPE_UNIVERSE,
+    };
+    let head = [
+        family_of(own),
+        own.prefix_len(),
+        libc::IFA_F_PERMANENT as u8,
+        scope,
+    ];
+    let mut parts = vec![
+        [head, index.to_le_bytes()].concat(),
+        attribute(libc::IFA_ADDRESS, &octets(own.addr())),
+    ];
+    if let IpNet::V4(own) = own {
+        parts.push(attribute(libc::IFA_LOCAL, &own.addr().octets()));
+        let broadcast = attribute(libc::IFA_BROADCAST, &own.broadcast().octets());
+        parts.extend((!interface.is_loopback()).then_some(broadcast));
+        parts.push(attribute(libc::IFA_LABEL, &label(interface)));
     }
+    (libc::RTM_NEWADDR, parts.concat())
+}
 
-    /// A route to the addresses with so many leading bits of `to`, or with none the default one.
-    fn route(self, to: Ipv4Addr, bits: u8) -> Body {
-        let (scope, kind) = if bits == 0 {
-            (libc::RT_SCOPE_UNIVERSE, libc::RTA_GATEWAY)
-        } else {
-            (libc::RT_SCOPE_LINK, libc::RTA_DST)
-        };
-        let head = [
-            libc::AF_INET as u8,
-            bits,
-            0,
-            0,
+fn route(row: &RouteRow) -> Body {
+    let (bits, scope, kind, to) = match row.gateway {
+        Some(gateway) => (0, libc::RT_SCOPE_UNIVERSE, libc::RTA_GATEWAY, gateway),
+        None => (
+            row.own.prefix_len(),
+            libc::RT_SCOPE_LINK,
+            libc::RTA_DST,
+            row.own.network(),
+        ),
+    };
+    let head = [
+        [family_of(row.own), bits, 0, 0],
+        [
             libc::RT_TABLE_MAIN,
             libc::RTPROT_BOOT,
             scope,
             libc::RTN_UNICAST,
-            0,
-            0,
-            0,
-            0,
-        ];
-        let parts = [
-            head.to_vec(),
-            attribute(kind, &to.octets()),
-            attribute(libc::RTA_PREFSRC, &self.ip.octets()),
-            attribute(libc::RTA_OIF, &self.index.to_le_bytes()),
-        ];
-        (libc::RTM_NEWROUTE, parts.concat())
-    }
+        ],
+        [0; 4],
+    ];
+    let parts = [
+        head.concat(),
+        attribute(kind, &octets(to)),
+        attribute(libc::RTA_PREFSRC, &octets(row.own.addr())),
+        attribute(libc::RTA_OIF, &(row.interface as u32 + 1).to_le_bytes()),
+    ];
+    (libc::RTM_NEWROUTE, parts.concat())
 }
 
 /// An `inet_diag_msg`.
@@ -182,34 +197,47 @@ impl Sockets {
 
     /// Links, addresses and routes can be read. Any other list is empty.
     fn routing(&self, kind: u16, is_list: bool, body: &[u8]) -> Result<Vec<Body>, i32> {
-        let own = Interface {
-            index: 2,
-            name: b"eth0\0",
-            ip: self.own_ip(),
+        let mut all = (1..).zip(self.interfaces());
+        let asked = i32::from(body.first().copied().unwrap_or_default());
+        let is_asked = |own: IpNet| {
+            ![libc::AF_INET, libc::AF_INET6].contains(&asked) || asked == i32::from(family_of(own))
         };
-        let all = [
-            Interface {
-                index: 1,
-                name: b"lo\0",
-                ip: Ipv4Addr::LOCALHOST,
-            },
-            own,
-        ];
-        let has_ipv4 = body.first() != Some(&(libc::AF_INET6 as u8));
+        let mut routes = self.routes();
+        routes.retain(|row| is_asked(row.own));
         Ok(match (kind, is_list) {
-            (libc::RTM_GETLINK, true) => all.map(Interface::link).into(),
+            (libc::RTM_GETLINK, true) => all.map(link).collect(),
             (libc::RTM_GETLINK, false) => {
-                let is_meant = |it: &Interface| {
-                    body.get(4..8) == Some(&it.index.to_le_bytes())
-                        || body.windows(it.name.len()).any(|name| name == it.name)
+                let name = body.get(size_of::<libc::ifinfomsg>()..);
+                let name = name.and_then(|rest| attribute_in(rest, libc::IFLA_IFNAME));
+                let is_meant = |(index, it): &(u32, &Interface)| {
+                    body.get(4..8) == Some(&index.to_le_bytes()) || name == Some(&label(it))
                 };
-                vec![all.into_iter().find(is_meant).ok_or(libc::ENODEV)?.link()]
+                vec![link(all.find(is_meant).ok_or(libc::ENODEV)?)]
             }
-            (libc::RTM_GETADDR, true) if has_ipv4 => all.map(Interface::address).into(),
-            (libc::RTM_GETROUTE, true) if has_ipv4 => {
-                vec![own.route(gateway(own.ip), 0), own.route(subnet(own.ip), 8)]
+            (libc::RTM_GETADDR, true) => {
+                let ipv4 = all.clone().map(|it| (it, IpNet::V4(it.1.ipv4)));
+                let both = ipv4.chain(all.map(|it| (it, IpNet::V6(it.1.ipv6))));
+                Vec::from_iter(
+                    both.filter(|it| is_asked(it.1))
+                        .map(|it| address(it.0, it.1)),
+                )
             }
-            (libc::RTM_GETROUTE, false) if has_ipv4 => vec![own.route(gateway(own.ip), 0)],
+            (libc::RTM_GETROUTE, true) => routes.iter().map(route).collect(),
+            (libc::RTM_GETROUTE, false) => {
+                let to = body
+                    .get(ROUTE_HEADER..)
+                    .and_then(|it| attribute_in(it, libc::RTA_DST));
+                let ipv6 = to
+                    .and_then(<[u8]>::first_chunk::<16>)
+                    .map(|it| IpAddr::from(*it));
+                let to = ipv6.or(to
+                    .and_then(<[u8]>::first_chunk::<4>)
+                    .map(|it| IpAddr::from(*it)));
+                let near = routes
+                    .iter()
+                    .rfind(|row| to.is_some_and(|to| row.own.contains(&to)));
+                vec![route(near.or(routes.first()).ok_or(libc::ENETUNREACH)?)]
+            }
             (_, true) => Vec::new(),
             (_, false) => return Err(libc::EPERM),
         })

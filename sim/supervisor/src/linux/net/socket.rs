@@ -1,13 +1,15 @@
 //! The state of one socket, and the events that `poll` sees of it.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::net::SocketAddr;
 
 use nix::errno::Errno;
 use nix::libc;
 
 use super::SocketId;
-use super::address::{Address, covers};
-use crate::WINDOW_BYTES;
+use super::address::Address;
+use super::groups::Membership;
+use crate::{Binding, Header, WINDOW_BYTES};
 
 use crate::linux::objects::{BROKEN, HUNG_UP, ObjectId, PEER_DONE, READABLE, Readiness, WRITABLE};
 
@@ -27,6 +29,9 @@ pub(crate) struct Socket {
     pub(crate) is_accepted: bool,
     /// What the guest has set, by level and name.
     pub(crate) options: BTreeMap<(i32, i32), Vec<u8>>,
+    pub(super) memberships: Vec<Membership>,
+    /// The interface that `IP_MULTICAST_IF` has named.
+    pub(crate) multicast_interface: Option<usize>,
     /// The error that the next call reports.
     pub(crate) error: Option<Errno>,
     /// Whether `connect` has yet to report its result.
@@ -82,6 +87,8 @@ pub(crate) enum Peer {
 pub(crate) struct Packet {
     pub(crate) bytes: VecDeque<u8>,
     pub(crate) from: Address,
+    /// That of a datagram of UDP.
+    pub(crate) header: Option<Box<Header>>,
     /// The objects that `SCM_RIGHTS` passes. The packet holds a reference to each.
     pub(crate) rights: Vec<ObjectId>,
 }
@@ -91,7 +98,14 @@ impl Packet {
         Self {
             bytes: bytes.into(),
             from,
-            rights: Vec::new(),
+            ..Self::default()
+        }
+    }
+
+    pub(super) fn datagram(header: Header, bytes: Vec<u8>) -> Self {
+        Self {
+            header: Some(Box::new(header)),
+            ..Self::new(bytes, header.from.into())
         }
     }
 }
@@ -131,7 +145,16 @@ impl Socket {
                 (libc::IPPROTO_TCP, libc::TCP_KEEPINTVL) => 75,
                 (libc::IPPROTO_TCP, libc::TCP_KEEPCNT) => 9,
                 (libc::IPPROTO_TCP, libc::TCP_MAXSEG) => 1448,
-                (libc::IPPROTO_IP, libc::IP_TTL) => 64,
+                (libc::IPPROTO_IP, libc::IP_TTL)
+                | (libc::IPPROTO_IPV6, libc::IPV6_UNICAST_HOPS) => 64,
+                (libc::IPPROTO_IP, libc::IP_MULTICAST_TTL | libc::IP_MULTICAST_LOOP)
+                | (
+                    libc::IPPROTO_IPV6,
+                    libc::IPV6_MULTICAST_HOPS
+                    | libc::IPV6_MULTICAST_LOOP
+                    | libc::IPV6_MULTICAST_ALL,
+                ) => 1,
+                (libc::IPPROTO_IP, libc::IP_MULTICAST_ALL) => (self.family == libc::AF_INET).into(),
                 _ => 0,
             },
             i32::from_le_bytes,
@@ -154,11 +177,34 @@ impl Socket {
             && linger.is_some_and(|it| it.get(4..8) == Some(&[0; 4]))
     }
 
+    pub(super) fn is_listening(&self) -> bool {
+        matches!(self.state, State::Listening { .. })
+    }
+
+    /// What it takes with this address.
+    pub(super) fn binding(&self, address: SocketAddr) -> Binding {
+        let has = |option| self.is_set(libc::SOL_SOCKET, option);
+        Binding {
+            address,
+            is_datagram: self.is_datagram(),
+            is_v6_only: self.is_v6_only(),
+            reuses: [
+                has(libc::SO_REUSEADDR) && !self.is_listening(),
+                has(libc::SO_REUSEPORT),
+            ],
+        }
+    }
+
+    /// Whether it takes datagrams of UDP from this sender.
+    pub(super) fn hears(&self, from: SocketAddr) -> bool {
+        self.is_datagram() && (self.remote == Address::None || self.remote == from.into())
+    }
+
     /// Whether its own address covers this one.
     pub(super) fn receives(&self, to: &Address) -> bool {
         match (&self.local, to) {
             (Address::Ip(own), Address::Ip(to)) => {
-                own.port() == to.port() && covers(own.ip(), self.is_v6_only(), to.ip())
+                own.port() == to.port() && self.binding(*own).takes(*to, self.is_datagram())
             }
             (Address::Unix(own, 0), Address::Unix(to, 0)) => own == to,
             (Address::Unix(_, own), Address::Unix(_, to)) => own == to,

@@ -1,12 +1,13 @@
 //! Connections, of TCP and of Unix sockets: how they open, carry bytes and end.
 
 use std::collections::VecDeque;
-use std::net::SocketAddrV4;
+use std::net::SocketAddr;
 
 use nix::errno::Errno;
 use nix::libc;
 
-use super::{Address, Packet, Peer, Socket, SocketId, Sockets, State};
+use super::routing::Reach;
+use super::{Address, Packet, Peer, SendOptions, Socket, SocketId, Sockets, State};
 
 use crate::linux::failure::{Result, fail};
 use crate::{Departure, Segment, WINDOW_BYTES};
@@ -35,13 +36,15 @@ impl Sockets {
 
     /// The ports at which other nodes can connect.
     pub(crate) fn listening_ports(&self) -> Vec<u16> {
-        let port = |socket: &Socket| {
-            let port = socket.local.ip()?.port();
-            let is_listener = matches!(socket.state, State::Listening { .. });
-            (is_listener && socket.receives(&Address::Ip((self.own_ip(), port).into())))
-                .then_some(port)
-        };
-        self.all.values().filter_map(port).collect()
+        let listeners = self.all.values().filter(|it| it.is_listening());
+        let addresses = listeners.filter_map(|it| it.local.ip());
+        let mut ports = Vec::new();
+        for address in addresses.filter(|it| !it.ip().is_loopback()) {
+            if self.default_interface().is_some() && !ports.contains(&address.port()) {
+                ports.push(address.port());
+            }
+        }
+        ports
     }
 
     /// Makes the accepting end of a connection, and queues it at the listener of `to`.
@@ -78,31 +81,27 @@ impl Sockets {
     /// Takes a connection from another node, if somebody listens.
     pub(crate) fn admit_remote(
         &mut self,
-        from: SocketAddrV4,
-        port: u16,
+        from: SocketAddr,
+        to: SocketAddr,
         now: u64,
     ) -> Option<SocketId> {
-        self.bound_ports.on_arrival(port, libc::SOCK_STREAM);
-        let to = Address::Ip((self.own_ip(), port).into());
-        self.admit(&Address::Ip(from.into()), &to, Peer::Remote, now)
+        self.interface_with(to.ip())?;
+        self.admit(&from.into(), &to.into(), Peer::Remote, now)
     }
 
     /// Begins a connection. Its result comes to the state and the error of the socket.
     pub(crate) fn connect(&mut self, id: SocketId, to: &Address, now: u64) -> Result<()> {
-        let (mut from, mut node) = (self.get(id)?.local.clone(), None);
+        let (mut from, mut is_local) = (self.get(id)?.local.clone(), true);
         if let Some(to) = to.ip() {
-            node = self.route(id, to.ip())?;
-            let source = self.source(id, to.ip())?;
+            let route = self.route(id, to, &SendOptions::default())?;
+            let source = self.source(id, route.source)?;
             from = Address::Ip(source);
-            let connect =
-                |ip| Departure::Connect(id, source.port(), SocketAddrV4::new(ip, to.port()));
-            self.departures.extend(node.map(connect));
+            is_local = route.reach == Reach::Own && !self.is_foreign(to, false);
+            (self.departures).extend((!is_local).then_some(Departure::Connect(id, source, to)));
         } else {
             self.unix_receiver(to, self.get(id)?.kind)?;
         }
-        let local = node
-            .is_none()
-            .then(|| self.admit(&from, to, Peer::Local(id), now));
+        let local = is_local.then(|| self.admit(&from, to, Peer::Local(id), now));
         let socket = self.get_mut(id)?;
         (socket.local, socket.remote) = (from, to.clone());
         (socket.state, socket.peer) = (State::Connecting, Peer::Remote);

@@ -1,16 +1,17 @@
 //! The tables in `/proc/net`, in the forms of proc_net(5).
 
 use std::fmt::Write;
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::net::{IpAddr, SocketAddr};
 
+use ipnet::IpNet;
 use nix::libc;
 
+use super::address::octets;
+use super::routing::{DEFAULT_ROUTE, gateway};
 use super::{Address, SERVER_USER, Socket, SocketId, Sockets, State};
 
-pub(crate) const DEVICES: &str = "Inter-|   Receive                                                |  Transmit
+const DEVICES: &str = "Inter-|   Receive                                                |  Transmit
  face |bytes    packets errs drop fifo frame compressed multicast|bytes    packets errs drop fifo colls carrier compressed
-    lo: 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0
-  eth0: 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0
 ";
 
 /// The number by which `stat`, `/proc/PID/fd` and these tables know a socket.
@@ -18,13 +19,12 @@ pub(crate) fn socket_inode(id: SocketId) -> u64 {
     (3 << 29) + id
 }
 
-pub(super) fn subnet(own: Ipv4Addr) -> Ipv4Addr {
-    own & Ipv4Addr::new(255, 0, 0, 0)
-}
-
-/// Programs find their address by the default route. No host has the address of its gateway.
-pub(super) fn gateway(own: Ipv4Addr) -> Ipv4Addr {
-    subnet(own) | Ipv4Addr::new(0, 255, 255, 254)
+/// A route to the subnet of an interface, or with a gateway the default route.
+pub(super) struct RouteRow {
+    pub(super) interface: usize,
+    /// The address of the interface.
+    pub(super) own: IpNet,
+    pub(super) gateway: Option<IpAddr>,
 }
 
 /// A socket of TCP or UDP.
@@ -39,10 +39,7 @@ pub(super) struct Row {
 
 /// An address as words of 32 bits in the order of the processor, and its port.
 fn hexadecimal(address: SocketAddr) -> String {
-    let bytes = match address.ip() {
-        IpAddr::V4(ip) => ip.octets().to_vec(),
-        IpAddr::V6(ip) => ip.octets().to_vec(),
-    };
+    let bytes = octets(address.ip());
     let words = bytes
         .as_chunks()
         .0
@@ -116,13 +113,83 @@ impl Sockets {
         text
     }
 
+    pub(crate) fn device_table(&self) -> String {
+        let rows = self.interfaces().iter();
+        let rows = rows.map(|it| format!("{:>6}:{}\n", it.name, " 0".repeat(16)));
+        DEVICES.to_owned() + &String::from_iter(rows)
+    }
+
+    /// The routes of IPv4, and then those of IPv6.
+    pub(super) fn routes(&self) -> Vec<RouteRow> {
+        let mut rows = Vec::new();
+        for is_ipv4 in [true, false] {
+            for (interface, it) in self.interfaces().iter().enumerate().skip(DEFAULT_ROUTE) {
+                let own = if is_ipv4 {
+                    it.ipv4.into()
+                } else {
+                    it.ipv6.into()
+                };
+                let row = |gateway| RouteRow {
+                    interface,
+                    own,
+                    gateway,
+                };
+                rows.extend((interface == DEFAULT_ROUTE).then(|| row(Some(gateway(own)))));
+                rows.push(row(None));
+            }
+        }
+        rows
+    }
+
     pub(crate) fn route_table(&self) -> String {
-        let [subnet, gateway] =
-            [subnet, gateway].map(|of| u32::from_le_bytes(of(self.own_ip()).octets()));
-        format!(
-            "Iface\tDestination\tGateway \tFlags\tRefCnt\tUse\tMetric\tMask\t\tMTU\tWindow\tIRTT\n\
-             eth0\t00000000\t{gateway:08X}\t0003\t0\t0\t0\t00000000\t0\t0\t0\n\
-             eth0\t{subnet:08X}\t00000000\t0001\t0\t0\t0\t000000FF\t0\t0\t0\n"
-        )
+        let mut text =
+            "Iface\tDestination\tGateway \tFlags\tRefCnt\tUse\tMetric\tMask\t\tMTU\tWindow\tIRTT\n"
+                .to_owned();
+        for row in self.routes() {
+            let (addresses, flags) = match (row.own, row.gateway) {
+                (IpNet::V4(own), None) => ([own.network(), 0.into(), own.netmask()], 1),
+                (_, Some(IpAddr::V4(gateway))) => ([0.into(), gateway, 0.into()], 3),
+                _ => continue,
+            };
+            let [to, gateway, mask] = addresses.map(|it| u32::from_le_bytes(it.octets()));
+            let name = &self.interfaces()[row.interface].name;
+            let _ = writeln!(
+                text,
+                "{name}\t{to:08X}\t{gateway:08X}\t{flags:04X}\t0\t0\t0\t{mask:08X}\t0\t0\t0"
+            );
+        }
+        text
+    }
+
+    pub(crate) fn ipv6_route_table(&self) -> String {
+        let mut text = String::new();
+        for row in self.routes() {
+            let (to, bits, gateway, flags) = match (row.own, row.gateway) {
+                (IpNet::V6(own), None) => (own.network().to_bits(), own.prefix_len(), 0, 1),
+                (_, Some(IpAddr::V6(gateway))) => (0, 0, gateway.to_bits(), 3),
+                _ => continue,
+            };
+            let name = &self.interfaces()[row.interface].name;
+            let _ = writeln!(
+                text,
+                "{to:032x} {bits:02x} {:032x} 00 {gateway:032x} 00000100 00000001 00000000 {flags:08x} {name:>8}",
+                0
+            );
+        }
+        text
+    }
+
+    pub(crate) fn ipv6_address_table(&self) -> String {
+        let mut text = String::new();
+        for (index, interface) in (1..).zip(self.interfaces()) {
+            let (ip, bits) = (interface.ipv6.addr().to_bits(), interface.ipv6.prefix_len());
+            let scope = if interface.is_loopback() { 0x10 } else { 0 };
+            let _ = writeln!(
+                text,
+                "{ip:032x} {index:02x} {bits:02x} {scope:02x} 80 {:>8}",
+                interface.name
+            );
+        }
+        text
     }
 }

@@ -4,6 +4,7 @@
 
 mod copies;
 mod files;
+mod ip;
 mod sockets;
 
 use std::collections::BTreeMap;

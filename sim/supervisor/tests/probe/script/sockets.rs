@@ -48,6 +48,7 @@ fn kind(word: &str) -> (AddressFamily, SockType) {
         "tcp" => (AddressFamily::Inet, SockType::Stream),
         "tcp6" => (AddressFamily::Inet6, SockType::Stream),
         "udp" => (AddressFamily::Inet, SockType::Datagram),
+        "udp6" => (AddressFamily::Inet6, SockType::Datagram),
         "dgram" => (AddressFamily::Unix, SockType::Datagram),
         "seqpacket" => (AddressFamily::Unix, SockType::SeqPacket),
         _ => (AddressFamily::Unix, SockType::Stream),
@@ -205,7 +206,7 @@ impl Script {
                 while socket::recv(socket, &mut buffer, none)? > 0 {}
                 Ok("end".to_owned())
             }
-            _ => self.file_call(words),
+            _ => self.ip_call(words),
         }
     }
 

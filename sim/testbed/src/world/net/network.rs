@@ -8,6 +8,7 @@
 //! queue.
 
 mod links;
+mod loopback;
 mod segments;
 
 use std::cell::Cell;
@@ -80,6 +81,8 @@ pub struct Network {
     rules: Vec<ActiveRule>,
     /// Slots between which faults no longer apply; empty during the fault phase.
     healed: Vec<bool>,
+    /// For each slot, the node whose interfaces it uses; empty if all have their own.
+    interfaces: Vec<netsplit::NodeId>,
     servers: usize,
     /// Periods in which messages between servers are under way that a rule has delayed.
     delays: Vec<(Time, Time)>,
@@ -118,6 +121,7 @@ impl Network {
             links: Links::new(placement, kinds + 1),
             rules: Vec::new(),
             healed: Vec::new(),
+            interfaces: Vec::new(),
             servers,
             delays: Vec::new(),
         }
@@ -155,6 +159,9 @@ impl Network {
     /// Determines the delivery of a message that is sent now; the caller schedules the arrival.
     #[inline]
     pub fn send(&mut self, now: Time, from: usize, to: usize, kind: usize, bytes: u64) -> Delivery {
+        if self.is_loopback(from, to) {
+            return Delivery::Arrives(now + loopback::LATENCY, None);
+        }
         let index = self.links.index(from, to);
         let draw = self.links.draw(index, kind);
         if self.is_cut(from, to) {
@@ -257,11 +264,11 @@ impl Network {
         Some(*idle_at)
     }
 
-    /// Whether faults no longer apply between two nodes.
+    /// Whether faults no longer apply between two nodes, or never do.
     #[inline]
     pub fn is_healed(&self, from: usize, to: usize) -> bool {
         let healed = |slot: usize| self.healed.get(slot).copied().unwrap_or(false);
-        healed(from) && healed(to)
+        healed(from) && healed(to) || self.is_loopback(from, to)
     }
 
     /// Rules for a message whose effect `matters`. They count as applied.

@@ -1,4 +1,4 @@
-//! Sending and receiving on sockets, with addresses and passed descriptors.
+//! Sending and receiving on sockets, with addresses and control data.
 
 use nix::errno::Errno;
 use nix::libc;
@@ -9,16 +9,12 @@ use crate::linux::calls::transfer::{Buffers, total};
 use crate::linux::calls::{Answer, Outcome, Request, has, value};
 use crate::linux::clocks::Deadline;
 use crate::linux::failure::{Failure, Result, fail};
-use crate::linux::net::{Address, Packet, State};
+use crate::linux::net::{Address, Packet, SendOptions, State};
 use crate::linux::objects::{ObjectId, READABLE, WRITABLE};
 use crate::linux::process::Reason;
-use crate::linux::tracee::bytes_of;
 
-/// The size of a `cmsghdr`, and of an `mmsghdr`.
-const CONTROL_HEADER: usize = 16;
+/// The size of an `mmsghdr`.
 const BATCH_ENTRY: u64 = 64;
-/// The kernel's limit for the control data of a message.
-const MOST_CONTROL_BYTES: u64 = 20_480;
 
 /// A call that sends or receives, without its bytes.
 #[derive(Clone, Copy)]
@@ -50,8 +46,8 @@ impl Machine {
             again,
         };
         if request.number == libc::SYS_sendto {
-            let to = self.optional_destination(number, address, address_length)?;
-            return self.send_all(call, &buffers, to, Vec::new());
+            let options = self.send_options(number, address, address_length)?;
+            return self.send_all(call, &buffers, Some(options), Vec::new());
         }
         self.receive(call, &buffers, |machine, packet, _| {
             let from = machine.sender(number, &packet)?;
@@ -65,9 +61,13 @@ impl Machine {
         })
     }
 
-    fn optional_destination(&self, number: u64, at: u64, length: u64) -> Result<Option<Address>> {
+    /// The options of a call that may name its destination.
+    fn send_options(&self, number: u64, at: u64, length: u64) -> Result<SendOptions> {
         let is_given = at != 0 && length as u32 != 0 && self.socket(number)?.is_datagram();
-        (is_given.then(|| self.read_destination(number, at, length))).transpose()
+        Ok(SendOptions {
+            to: (is_given.then(|| self.read_destination(number, at, length))).transpose()?,
+            ..SendOptions::default()
+        })
     }
 
     /// The `sockaddr` that comes with a packet. A stream has none.
@@ -96,22 +96,20 @@ impl Machine {
             again,
         };
         if matches!(request.number, libc::SYS_sendmsg | libc::SYS_sendmmsg) {
-            let to = self.optional_destination(number, name, name_length)?;
-            let rights = self.read_rights(control, control_length)?;
-            return self.send_all(call, &buffers, to, rights);
+            let (mut options, socket) = (
+                self.send_options(number, name, name_length)?,
+                self.socket(number)?,
+            );
+            let rights = self.read_control((control, control_length), socket, &mut options)?;
+            return self.send_all(call, &buffers, Some(options), rights);
         }
         self.receive(call, &buffers, |machine, packet, is_cut| {
             machine.write_sized(name, header + 8, &machine.sender(number, &packet)?)?;
-            let room = (control_length as usize).saturating_sub(CONTROL_HEADER) / 4;
-            let bytes = machine.install_rights(&packet.rights, room, flags);
-            let used = &bytes[..bytes.len().min(control_length as usize)];
-            machine.tracee().write_optional(control, used)?;
-            let cut = [
-                (is_cut, libc::MSG_TRUNC),
-                (packet.rights.len() > room, libc::MSG_CTRUNC),
-            ];
+            let data = machine.control_of((number, flags), &packet, control_length as usize)?;
+            machine.tracee().write_optional(control, &data.bytes)?;
+            let cut = [(is_cut, libc::MSG_TRUNC), (data.is_cut, libc::MSG_CTRUNC)];
             let cut: i32 = cut.iter().filter(|it| it.0).map(|it| it.1).sum();
-            (machine.tracee()).write_words(header + 40, &[used.len() as u64, cut as u64])
+            (machine.tracee()).write_words(header + 40, &[data.bytes.len() as u64, cut as u64])
         })
     }
 
@@ -133,44 +131,6 @@ impl Machine {
         value(count)
     }
 
-    /// The objects that the control data of a message passes.
-    fn read_rights(&self, address: u64, length: u64) -> Result<Vec<ObjectId>> {
-        if length > MOST_CONTROL_BYTES {
-            return fail(Errno::ENOBUFS);
-        }
-        let (mut rights, mut offset) = (Vec::new(), 0);
-        while offset + CONTROL_HEADER as u64 <= length {
-            let [size, kind] = self.tracee().read_words(address + offset)?;
-            if !(CONTROL_HEADER as u64..=length - offset).contains(&size) {
-                return fail(Errno::EINVAL);
-            }
-            if (kind as i32, (kind >> 32) as i32) == (libc::SOL_SOCKET, libc::SCM_RIGHTS) {
-                for place in (offset + CONTROL_HEADER as u64..offset + size).step_by(4) {
-                    rights.push(self.object_id(self.tracee().read_u32(address + place)?.into())?);
-                }
-            }
-            offset += size.next_multiple_of(8);
-        }
-        Ok(rights)
-    }
-
-    /// Gives descriptors to as many passed objects as there is `room` for, and returns the control data that names them.
-    fn install_rights(&mut self, rights: &[ObjectId], room: usize, flags: u64) -> Vec<u8> {
-        let close_on_exec = has(flags, libc::MSG_CMSG_CLOEXEC);
-        let numbers = rights.iter().take(room);
-        let numbers = numbers.filter_map(|id| self.install(*id, 0, close_on_exec).ok());
-        let numbers = Vec::from_iter(numbers.flat_map(|it| (it as u32).to_le_bytes()));
-        rights.iter().for_each(|id| self.objects.release(*id));
-        if numbers.is_empty() {
-            return numbers;
-        }
-        let kind = libc::SOL_SOCKET as u64 | (libc::SCM_RIGHTS as u64) << 32;
-        let header = bytes_of(&[(CONTROL_HEADER + numbers.len()) as u64, kind]);
-        let mut bytes = [header, numbers].concat();
-        bytes.resize(bytes.len().next_multiple_of(8), 0);
-        bytes
-    }
-
     fn may_wait(&self, call: SocketCall) -> Result<bool> {
         let flags = self.object(call.number)?.flags;
         Ok(!has(call.flags, libc::MSG_DONTWAIT) && flags & libc::O_NONBLOCK == 0)
@@ -180,11 +140,11 @@ impl Machine {
         &mut self,
         call: SocketCall,
         buffers: &Buffers,
-        to: Option<Address>,
+        options: Option<SendOptions>,
         rights: Vec<ObjectId>,
     ) -> Answer {
         if self.socket(call.number)?.kind != libc::SOCK_STREAM {
-            return self.send(call, self.gather(buffers, 0, usize::MAX)?, to, rights);
+            return self.send(call, self.gather(buffers, 0, usize::MAX)?, options, rights);
         }
         self.write_in_parts(buffers, self.may_wait(call)?, |machine, part| match machine
             .thread()
@@ -202,7 +162,7 @@ impl Machine {
         &mut self,
         call: SocketCall,
         mut bytes: Vec<u8>,
-        to: Option<Address>,
+        options: Option<SendOptions>,
         rights: Vec<ObjectId>,
     ) -> Answer {
         let id = self.socket_id(call.number)?;
@@ -240,7 +200,10 @@ impl Machine {
         }
         let passed = packet.rights.clone();
         let sent = match is_datagram {
-            true => self.objects.sockets.send_datagram(id, to, packet),
+            true => self
+                .objects
+                .sockets
+                .send_datagram(id, options.unwrap_or_default(), packet),
             false => self.objects.sockets.send(id, packet, self.clocks.now),
         };
         while let Some(lost) = self.objects.sockets.undelivered.pop() {

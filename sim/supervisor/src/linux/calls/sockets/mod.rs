@@ -1,5 +1,7 @@
 //! The calls that make, bind and connect sockets. No socket of the kernel is involved: [`net`](crate::linux::net) has their state.
 
+mod control;
+mod ip_options;
 mod messages;
 mod options;
 

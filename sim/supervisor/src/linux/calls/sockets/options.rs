@@ -1,4 +1,4 @@
-//! Options of sockets. All are stored and read back; those of addresses, timeouts, keepalives and `SO_LINGER` have an effect.
+//! Options of sockets. All are stored and read back; those of addresses, IP, timeouts, keepalives and `SO_LINGER` have an effect.
 
 use nix::errno::Errno;
 use nix::libc;
@@ -11,8 +11,8 @@ use crate::linux::failure::{Result, fail};
 use crate::linux::net::State;
 use crate::linux::objects::READABLE;
 
-/// No option is longer than a filter's description or the name of a congestion control.
-const LONGEST_OPTION: u64 = 256;
+/// No option is longer than a request for one source of a group.
+const LONGEST_OPTION: u64 = size_of::<libc::group_source_req>() as u64;
 
 impl Machine {
     pub(in crate::linux::calls) fn set_option(&mut self, request: &Request) -> Answer {
@@ -21,14 +21,23 @@ impl Machine {
         if self.socket(number)?.is_unix() && key.0 != libc::SOL_SOCKET {
             return fail(Errno::EOPNOTSUPP);
         }
-        // These would change what is sent, so a program must learn that they are absent.
+        if key.0 == libc::IPPROTO_IPV6 && self.socket(number)?.family != libc::AF_INET6 {
+            return fail(Errno::ENOPROTOOPT);
+        }
+        // These would change what is sent or received, so a program must learn that they are absent.
         if let (libc::SOL_SOCKET, libc::SO_ZEROCOPY)
+        | (libc::IPPROTO_IP, libc::IP_MSFILTER)
+        | (libc::IPPROTO_IP | libc::IPPROTO_IPV6, libc::MCAST_MSFILTER)
         | (libc::IPPROTO_UDP, libc::UDP_SEGMENT | libc::UDP_GRO)
         | (libc::IPPROTO_TCP, libc::TCP_ULP | libc::TCP_FASTOPEN_CONNECT) = key
         {
             return self.refuse_as(format!("setsockopt {level} {name}"), Errno::ENOPROTOOPT);
         }
         let bytes = (self.tracee()).read(address, length.min(LONGEST_OPTION) as usize)?;
+        if let libc::IPPROTO_IP | libc::IPPROTO_IPV6 = key.0 {
+            let id = self.socket_id(number)?;
+            return self.objects.sockets.set_ip_option(id, key, bytes).and(DONE);
+        }
         self.socket_mut(number)?.options.insert(key, bytes);
         self.objects.sockets.watch(self.socket_id(number)?);
         DONE
@@ -58,6 +67,9 @@ impl Machine {
                 [first, user as i32, group as i32].map(int).concat()
             }
             (level, _) if socket.is_unix() && level != libc::SOL_SOCKET => {
+                return fail(Errno::EOPNOTSUPP);
+            }
+            (libc::IPPROTO_IPV6, _) if socket.family != libc::AF_INET6 => {
                 return fail(Errno::EOPNOTSUPP);
             }
             (libc::IPPROTO_TCP, libc::TCP_INFO) => [&[socket.tcp_state()][..], &[0; 231]].concat(),

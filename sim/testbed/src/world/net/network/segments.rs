@@ -21,6 +21,9 @@ impl Network {
         kind: Option<usize>,
         bytes: u64,
     ) -> Result<Time, Blocked> {
+        if self.is_loopback(from, to) {
+            return Ok(now + super::loopback::LATENCY);
+        }
         let kind = kind.unwrap_or(self.control);
         let index = self.links.index(from, to);
         let draw = self.links.draw(index, kind);
@@ -82,7 +85,7 @@ impl Network {
     #[inline]
     pub fn loses_segment(&mut self, from: usize, to: usize, kind: Option<usize>) -> bool {
         let has_faults = !self.rules.is_empty() || self.packet_faults != PacketFaults::default();
-        has_faults && self.faults_lose_segment(from, to, kind)
+        has_faults && !self.is_loopback(from, to) && self.faults_lose_segment(from, to, kind)
     }
 
     /// The random bits with which a fault has damaged a segment that arrives now, unnoticed by the checksum of TCP.

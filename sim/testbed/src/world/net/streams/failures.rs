@@ -162,6 +162,7 @@ impl Environment<'_> {
         let mut ids = Vec::new();
         for slot in from {
             let opened = self.streams_of(*slot).filter(|(_, it)| it.ends[0] == *slot);
+            let opened = opened.filter(|(_, it)| !self.network.is_loopback(*slot, it.ends[1]));
             ids.extend(
                 opened
                     .filter(|(_, it)| to.contains(&it.ends[1]))
@@ -218,6 +219,7 @@ impl Environment<'_> {
         let streams = receivers.flat_map(|slot| self.streams_of(*slot));
         let is_closing = |stream: &Stream| {
             !stream.open[0]
+                && !self.network.is_loopback(stream.ends[0], stream.ends[1])
                 && from.contains(&stream.ends[0])
                 && stream.directions[0].bytes_in_flight() > 0
         };
