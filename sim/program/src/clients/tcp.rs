@@ -313,14 +313,11 @@ impl Received<'_> {
 /// The server and the port that `host:port` names.
 pub(super) fn locate(authority: &str, io: &Io<'_>) -> Option<Peer> {
     let (host, port) = authority.rsplit_once(':').unwrap_or((authority, "80"));
-    let (name, address) = (
-        host.parse().ok(),
-        host.trim_matches(['[', ']']).parse::<IpAddr>().ok(),
-    );
+    let address = host.trim_matches(['[', ']']).parse::<IpAddr>().ok();
+    let has_address = |own: [IpAddr; 2]| address.is_some_and(|address| own.contains(&address));
     let mut servers = io.nodes.values().filter(|node| !node.id.is_client());
     let server = servers.find(|node| {
-        Some(node.id) == name
-            || [Some(node.address.into()), Some(node.address6.into())].contains(&address)
+        node.id.is_called(host) || has_address([node.address.into(), node.address6.into()])
     })?;
     Some((server.id, port.parse().ok()?))
 }

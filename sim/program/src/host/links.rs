@@ -12,7 +12,7 @@ use netsplit_supervisor::{Arrival, ConnectionId, Departure, Header, Segment};
 use netsplit_testbed::random::{Key, Purpose, Stream};
 
 use super::message::{Message, Payload};
-use crate::output::trace_bytes;
+use crate::output::{trace_bytes, trace_note};
 use crate::system::mode::System;
 use crate::system::shared::{Dial, Run};
 
@@ -100,20 +100,7 @@ impl Links {
         let mut touched = Vec::new();
         for departure in all {
             match departure {
-                Departure::Connect(id, from, to) => {
-                    let (from, is_refused) = (self.source(run, from, to), false);
-                    let dial = Dial {
-                        from,
-                        to,
-                        is_refused,
-                    };
-                    // Nobody answers at an address that no node in its networks has.
-                    if let Some(node) = run.receiver(self.me, dial, false) {
-                        let stream = out.open(node);
-                        run.dials.insert(stream, dial);
-                        self.add((stream, node), (owner, id), None);
-                    }
-                }
+                Departure::Connect(id, from, to) => self.connect(run, (owner, id), (from, to), out),
                 Departure::Segment(id, segment) => {
                     segment.hash(&mut run.guests.digest);
                     let stream = self.queue((owner, id), segment);
@@ -139,6 +126,24 @@ impl Links {
             true => SocketAddr::new(run.source(self.me, to.ip()), from.port()),
             false => from,
         }
+    }
+
+    fn connect(
+        &mut self,
+        run: &mut Run,
+        owner: (Owner, ConnectionId),
+        (from, to): (SocketAddr, SocketAddr),
+        out: &mut Outbox<System>,
+    ) {
+        let dial = Dial::new(self.source(run, from, to), to);
+        let Some(node) = run.receiver(self.me, dial, false) else {
+            return trace_note(format_args!(
+                "connects to {to}, which no node in its networks has"
+            ));
+        };
+        let stream = out.open(node);
+        run.dials.insert(stream, dial);
+        self.add((stream, node), owner, None);
     }
 
     fn send_datagram(
@@ -274,12 +279,16 @@ impl Links {
     ) -> Option<(Owner, Arrival)> {
         match input {
             Input::Opened { stream, credit } if stream.opener != self.me => {
-                let attempts = run.attempts((stream.opener, self.me), *run.dials.get(&stream)?);
+                let (ends, dial) = ((stream.opener, self.me), *run.dials.get(&stream)?);
+                let attempts = run.attempts(ends, dial);
                 let admitted = attempts.into_iter().find_map(|(from, to)| admit(from, to));
                 run.dials.get_mut(&stream)?.is_refused = admitted.is_none();
                 match admitted {
                     Some(id) => self.add((stream, stream.opener), (Owner::Main, id), Some(credit)),
-                    None => out.close(stream),
+                    None => {
+                        run.note_refusal(ends, dial.to);
+                        out.close(stream);
+                    }
                 }
                 None
             }

@@ -50,7 +50,8 @@ impl Run {
 
     /// The names of a node in each of its networks. A class names all its nodes.
     fn own_names(&self, node: NodeId) -> Vec<String> {
-        let (mut names, mut given) = (Vec::new(), vec![node.to_string()]);
+        let numbered = NodeId::from_code(node.code()).map(|id| id.to_string());
+        let (mut names, mut given) = (Vec::new(), Vec::from_iter(numbered));
         match self.system.services.get(&node) {
             Some(service) => names.extend(service.hostname.iter().chain(&service.names).cloned()),
             None => given.push(self.nodes[&node].class.to_string()),

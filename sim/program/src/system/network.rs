@@ -26,6 +26,17 @@ pub(crate) struct Dial {
     pub(crate) is_refused: bool,
 }
 
+impl Dial {
+    pub(crate) fn new(from: SocketAddr, to: SocketAddr) -> Dial {
+        let is_refused = false;
+        Dial {
+            from,
+            to,
+            is_refused,
+        }
+    }
+}
+
 /// The addresses of the first interface of a node. One without any has only those of loopback.
 fn first_addresses(topology: &Topology, node: NodeId) -> (Ipv4Addr, Ipv6Addr) {
     let first = topology.endpoints(node).first().map(|it| &it.interface);
@@ -131,6 +142,23 @@ impl Run {
         [(dial.from, dial.to)].into_iter().chain(others).collect()
     }
 
+    /// Notes a likely cause of a failed recovery, if a server has refused a connection only for its family.
+    pub(crate) fn note_refusal(&mut self, (sender, receiver): (NodeId, NodeId), to: SocketAddr) {
+        let other = SocketAddr::new(self.nodes[&receiver].address6.into(), to.port());
+        if to.is_ipv4()
+            && self
+                .bindings(receiver)
+                .iter()
+                .any(|it| it.takes(other, false))
+        {
+            let port = to.port();
+            self.complaints.entry(sender).or_insert(format!(
+                "{sender} has connected over IPv4 to port {port} of {receiver}, which listens there only for IPv6. \
+                 With `enable_ipv6`, names resolve to IPv6 too"
+            ));
+        }
+    }
+
     /// The first address of a node in the family of `to`.
     pub(crate) fn source(&self, node: NodeId, to: IpAddr) -> IpAddr {
         match to {
@@ -160,7 +188,7 @@ impl Run {
         sender: NodeId,
         header: Header,
     ) -> (Vec<(NodeId, Header)>, bool) {
-        let (from, to, is_refused) = (header.from, header.to, false);
+        let Header { from, to, .. } = header;
         let endpoint = header.interface.checked_sub(1);
         let endpoint = endpoint.and_then(|place| self.topology.endpoints(sender).get(place));
         let is_for_all = |own: &&Endpoint| {
@@ -168,15 +196,7 @@ impl Run {
             to.ip().is_multicast() || broadcasts.map(IpAddr::V4).contains(&to.ip())
         };
         let Some(own) = endpoint.filter(is_for_all) else {
-            let receiver = self.receiver(
-                sender,
-                Dial {
-                    from,
-                    to,
-                    is_refused,
-                },
-                true,
-            );
+            let receiver = self.receiver(sender, Dial::new(from, to), true);
             return (Vec::from_iter(receiver.map(|node| (node, header))), false);
         };
         let has_sockets = |node: &NodeId| !node.is_client() || self.system.client.program.is_some();

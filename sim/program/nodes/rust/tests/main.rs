@@ -15,6 +15,7 @@ mod networks;
 mod operators;
 mod relays;
 mod scenario;
+mod service_names;
 mod stopped;
 mod supervision;
 mod sweeps;
@@ -73,6 +74,7 @@ fn main() -> ExitCode {
         last_write_wins::all,
         matrix::all,
         relays::all,
+        service_names::all,
         stopped::all,
         supervision::all,
         sweeps::all,
