@@ -1,6 +1,6 @@
 //! What a guest's caller must know before it blames the guest.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 /// Where the supervisor has failed a guest so far, and what the guest consists of.
@@ -21,8 +21,6 @@ pub struct Report {
     pub exceeded_limits: BTreeSet<String>,
     /// The sockets and named pipes in a [shared mount](crate::MountKind::Shared) by which it has tried to reach another node, in vain.
     pub unshared: BTreeSet<String>,
-    /// The ports that it has bound for IPv6 only, which no other node speaks. Each says whether one has tried to reach it.
-    pub ipv6_only_ports: BTreeMap<u16, bool>,
     /// The files of the machine that it has executed or loaded. Those that it has only read count unless they are the system's.
     pub code_files: BTreeSet<PathBuf>,
 }

@@ -126,8 +126,6 @@ impl Reader<'_> {
             "working_dir" => service.working_dir = Some(self.text(value)?),
             "hostname" => service.hostname = Some(self.text(value)?),
             "container_name" => service.names.push(self.text(value)?),
-            "networks" => self.read_networks(service)?,
-            "extra_hosts" => self.read_extra_hosts(service),
             "volumes" | "volumes_from" | "tmpfs" | "secrets" | "configs" | "shm_size"
             | "storage_opt" => self.read_storage(service)?,
             "depends_on" => service.depends_on.extend(self.dependencies()?),
@@ -164,7 +162,7 @@ impl Reader<'_> {
                         self.invalid("write a signal such as SIGINT, or its number")
                     })?);
             }
-            "network_mode" if *value == "bridge" => {}
+            key if super::networks::KEYS.contains(&key) => {}
             "init" | "tty" | "stop_grace_period" => self.read_process(service)?,
             "mem_limit" => service.memory_limit = self.memory_limit(value)?,
             "profiles" => service.profiles = listed(value).iter().filter_map(text_of).collect(),

@@ -170,6 +170,7 @@ impl<'a> Validator<'a> {
             drivers: 0,
             has_suite: false,
             spares_drivers: false,
+            shared_interfaces: Default::default(),
             calm: self.recovery_scope(file.heal.as_ref())?,
             network,
             disk: self.disk(&file.disk, &machine)?,
