@@ -389,13 +389,13 @@ impl Machine {
                 }
             };
             self.objects.contexts.open.remove(index);
-            self.post(&request, result);
+            self.post_completion(&request, result);
             // Its `eventfd` may be what an earlier request polls.
             index = 0;
         }
     }
 
-    fn post(&mut self, request: &Submitted, result: u64) {
+    fn post_completion(&mut self, request: &Submitted, result: u64) {
         netsplit_raw::go_home();
         let ((id, address), contexts) = (request.context, &mut self.objects.contexts);
         let process = self.processes.iter().find(|process| process.id == id);
