@@ -3,8 +3,7 @@
 //! A thread that comes back to the same registers and the same memory, with no system call between, goes round for ever unless
 //! another thread or a signal changes something. A loop that counts its rounds looks like any computation.
 
-use std::fs::File;
-use std::os::unix::fs::FileExt;
+use std::collections::BTreeSet;
 
 use nix::sys::ptrace;
 use nix::sys::signal::Signal;
@@ -12,42 +11,41 @@ use nix::sys::signal::Signal;
 use super::failure::Result;
 use super::random::Digest;
 use super::tracee::{Stop, Tracee, lost};
-use super::x86_64::{PAGE_SIZE, PUSH_FLAGS, Registers, SYSCALL};
+use super::x86_64::{PAGE_SIZE, PUSH_FLAGS, Registers, SYSCALL, Vectors};
 
-/// The most instructions of one round.
-const LONGEST_ROUND: usize = 20_000;
-/// The most writable address space that is searched for pages in use.
-const MOST_BYTES: u64 = 1 << 36;
-/// The bits of an entry in `pagemap` for a page in memory, and for one that is swapped out.
-const IS_IN_USE: u8 = 0b1100_0000;
+/// The most instructions of a round that is sought at all, and of one that is so cheap to seek that it need not wait.
+pub(crate) const LONG_ROUND: usize = 20_000;
+pub(crate) const SHORT_ROUND: usize = 48;
 
 impl Tracee {
-    /// Whether the process comes back to its state within a round. It then stands at one certain place of that round, wherever it was.
-    pub(crate) fn goes_round(&self) -> Result<bool> {
+    /// The length of a round after which the process is back in its state, if that has at most so many instructions. The process then
+    /// stands at one certain place of that round, wherever it was.
+    pub(crate) fn find_round(&self, most: usize) -> Result<Option<usize>> {
         // An interruption leaves marks in the registers, which one instruction removes.
-        let Some(round) = self
-            .run_instruction()?
-            .then(|| self.round())
-            .transpose()?
-            .flatten()
-        else {
-            return Ok(false);
+        let round = self.run_instruction()?.then(|| self.round(most));
+        let Some(round) = round.transpose()?.flatten() else {
+            return Ok(None);
         };
-        let state = self.state()?;
-        if state.is_none() || self.round()?.as_ref() != Some(&round) || self.state()? != state {
-            return Ok(false);
+        let pages = round.iter().map(|registers| self.pages_in_reach(registers));
+        let Some(pages) = pages.collect::<Option<Vec<_>>>() else {
+            return Ok(None);
+        };
+        let pages = BTreeSet::from_iter(pages.concat());
+        let state = self.state(&pages)?;
+        if self.round(most)?.as_ref() != Some(&round) || self.state(&pages)? != state {
+            return Ok(None);
         }
         let place = (0..round.len()).min_by_key(|it| round[*it].as_text());
         for _ in 0..place.unwrap_or(0) {
             self.run_instruction()?;
         }
-        Ok(true)
+        Ok(Some(round.len()))
     }
 
     /// The registers before each instruction, until they are the present ones again.
-    fn round(&self) -> Result<Option<Vec<Registers>>> {
+    fn round(&self, most: usize) -> Result<Option<Vec<Registers>>> {
         let mut round = vec![self.registers()?];
-        while round.len() < LONGEST_ROUND && self.run_instruction()? {
+        while round.len() < most && self.run_instruction()? {
             match self.registers()? {
                 registers if registers == round[0] => return Ok(Some(round)),
                 registers => round.push(registers),
@@ -81,35 +79,14 @@ impl Tracee {
         }
     }
 
-    /// A digest of the writable memory and the vector registers, unless that is too much or cannot be read.
-    fn state(&self) -> Result<Option<u64>> {
-        let registers = self.registers()?;
-        // This leaves them in the supervisor's pages, which are writable.
-        self.extended_vectors()?;
+    /// A digest of the vector registers, and of those of these pages that exist.
+    fn state(&self, pages: &BTreeSet<u64>) -> Result<u64> {
+        let (registers, mut digest) = (self.registers()?, Digest::default());
+        if let Vectors::Extended(bytes) = self.extended_vectors()? {
+            digest = digest.bytes(&bytes);
+        }
         self.set_registers(&registers)?;
-        let writable = self.mappings()?.into_iter().filter(|it| it.is_writable);
-        let ranges = Vec::from_iter(writable.map(|it| it.addresses));
-        if ranges.iter().map(|it| it.end - it.start).sum::<u64>() > MOST_BYTES {
-            return Ok(None);
-        }
-        let mut digest = Digest::default();
-        let pages = File::open(format!("/proc/{}/pagemap", self.pid()));
-        for range in ranges {
-            let mut entries = vec![0; ((range.end - range.start) / PAGE_SIZE * 8) as usize];
-            if !pages.as_ref().is_ok_and(|it| {
-                it.read_exact_at(&mut entries, range.start / PAGE_SIZE * 8)
-                    .is_ok()
-            }) {
-                return Ok(None);
-            }
-            let all = range.step_by(PAGE_SIZE as usize).zip(entries.chunks(8));
-            for (page, _) in all.filter(|it| it.1[7] & IS_IN_USE != 0) {
-                match self.read(page, PAGE_SIZE as usize) {
-                    Ok(bytes) => digest = digest.bytes(&bytes),
-                    Err(_) => return Ok(None),
-                }
-            }
-        }
-        Ok(Some(digest.value()))
+        let pages = (pages.iter()).filter_map(|page| self.read(*page, PAGE_SIZE as usize).ok());
+        Ok(pages.fold(digest, |digest, bytes| digest.bytes(&bytes)).value())
     }
 }

@@ -6,6 +6,7 @@
 use super::Machine;
 use super::calls::Outcome;
 use super::clocks::{Deadline, MILLISECOND, SECOND};
+use super::endless_loop::{LONG_ROUND, SHORT_ROUND};
 use super::failure::Result;
 use super::process::{Id, Reason};
 use super::tracee::TICK_MS;
@@ -40,8 +41,8 @@ pub(crate) struct Processor {
     pub(super) spinner: Option<Id>,
     /// The real processor time of the turns that were ended by force.
     forced_ms: u64,
-    /// How often a thread has gone round in a loop in this life. After four times it is held twice as long.
-    rounds: u32,
+    /// The longest round in which a thread has spun in this life, in instructions.
+    longest_round: usize,
 }
 
 impl Machine {
@@ -127,7 +128,7 @@ impl Machine {
             self.ending = Some(Ending::MemoryLimit(self.limits.memory_bytes));
             self.is_repeatable = false;
         } else if is_over && is_first {
-            let ending = match is_alone && self.tracee().goes_round()? {
+            let ending = match is_alone && self.tracee().find_round(LONG_ROUND)?.is_some() {
                 true => Ending::EndlessLoop,
                 false => Ending::BusyLimit,
             };
@@ -143,11 +144,16 @@ impl Machine {
             0
         };
         let is_late = busy_ms >= patience_ms.max(2 * TICK_MS);
-        let is_due = self.processor.rounds > 0 && busy_ms.next_power_of_two() < busy_ms + TICK_MS;
+        // The first tick of a turn may come right after its beginning, and most programs never spin.
+        let is_suspect = self.processor.longest_round > 0 || !is_single && busy_ms > TICK_MS;
+        let is_due = is_suspect && busy_ms.next_power_of_two() < busy_ms + TICK_MS;
         if is_alone || !(is_late || is_due) {
             return Ok(None);
         }
-        let goes_round = self.tracee().goes_round()?;
+        let is_thorough = is_late || self.processor.longest_round > SHORT_ROUND;
+        let round = (self.tracee()).find_round(if is_thorough { LONG_ROUND } else { SHORT_ROUND })?;
+        self.processor.longest_round = self.processor.longest_round.max(round.unwrap_or(0));
+        let goes_round = round.is_some();
         if !goes_round && !is_late {
             return Ok(None);
         }
@@ -158,8 +164,8 @@ impl Machine {
         if is_stuck {
             self.block(Reason::Held, Deadline::NEVER);
         } else if goes_round {
-            let pause = MILLISECOND << (self.processor.rounds / 4).min(10);
-            self.processor.rounds += 1;
+            let pause = MILLISECOND << (self.thread().spins / 4).min(10);
+            self.thread_mut().spins += 1;
             self.block(Reason::Held, Deadline::at(self.clocks.now + pause));
         } else if is_over {
             self.refusals.exceed(format!(

@@ -139,6 +139,8 @@ pub(crate) struct Thread {
     /// How often it has asked in vain since it last waited.
     pub(crate) polls: u32,
     pub(crate) readings: Readings,
+    /// How often it has been found spinning since its last call. After four times it is held twice as long.
+    pub(crate) spins: u32,
     pub(crate) niceness: i32,
     pub(crate) mask: u64,
     /// The mask to go back to, while a call such as `ppoll` has set another.
@@ -218,6 +220,7 @@ impl Thread {
             written: 0,
             polls: 0,
             readings: Readings::default(),
+            spins: 0,
             niceness: 0,
             mask,
             saved_mask: None,

@@ -449,6 +449,7 @@ impl Machine {
             .fold(self.path, |path, word| path.word(word));
         self.stops += 1;
         self.process_mut().stops += 1;
+        self.thread_mut().spins = 0;
     }
 
     fn on_fault(&mut self, signal: Signal) -> Result<Outcome> {

@@ -57,6 +57,7 @@ pub(crate) fn run(arguments: &[String]) -> Result {
         ),
         ["overflow"] => drop(thread::spawn(|| recurse(0)).join()),
         ["spin", step] => spin(step.parse()?),
+        ["handshakes"] => handshakes(),
         ["sockets_after_a_spin"] => {
             spin(0);
             for _ in 0..20_000 {
@@ -292,6 +293,19 @@ fn spin(step: u64) {
         rounds = black_box(rounds + step);
     }
     println!("seen");
+}
+
+/// Starts threads as InnoDB does: the parent spins until each has begun.
+fn handshakes() {
+    for _ in 0..24 {
+        let has_begun = AtomicBool::new(false);
+        thread::scope(|scope| {
+            scope.spawn(|| has_begun.store(true, Ordering::SeqCst));
+            while !has_begun.load(Ordering::SeqCst) {
+                std::hint::spin_loop();
+            }
+        });
+    }
 }
 
 /// Is a supervisor itself: starts a script, says so, and waits.

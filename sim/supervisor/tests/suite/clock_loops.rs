@@ -1,11 +1,11 @@
-//! A loop that waits for any clock ends, after few stops and alike in each run.
+//! A loop that waits for any clock or for another thread ends, after few stops and alike in each run.
 
 use nix::libc::{self, SYS_clock_gettime, SYS_getrusage, SYS_gettimeofday, SYS_time, SYS_times};
 
 use netsplit_supervisor::{Ending, Program};
 
 use crate::mapping::executable;
-use crate::support::{Folder, Run, SECOND, start};
+use crate::support::{Folder, Run, SECOND, launch, probe, start};
 
 /// Machine code that makes a call, whose result is left in `rax`. Its first or second argument points to the stack, and the other one is `other`.
 fn call(number: i64, points_second: bool, other: i32) -> Vec<u8> {
@@ -52,6 +52,13 @@ fn waiting(reading: &[u8], span: u32) -> Vec<u8> {
     );
     code.extend(b"\x31\xff\xb8\x3c\0\0\0\x0f\x05");
     executable(code)
+}
+
+#[test]
+fn spins_that_end_are_held_only_briefly() {
+    let run = launch(probe(&["handshakes"]));
+    assert_eq!((run.guest.ended(), run.guest.is_repeatable()), (Some(&Ending::Exit(0)), true));
+    assert!(run.now < SECOND / 10, "{}", run.now);
 }
 
 #[test]

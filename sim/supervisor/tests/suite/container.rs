@@ -34,7 +34,7 @@ fn run(text: &str, adjust: impl Fn(&mut Start)) -> Run {
 
 #[test]
 fn first_process_has_the_id_1_in_each_life_unless_there_is_an_init() {
-    let text = "echo $$ $PPID >/proc/1/fd/1; ls /.dockerenv; cat /proc/self/cgroup";
+    let text = "chown 7 /dev/stdout /proc/1/fd/2 && echo $$ $PPID >/proc/1/fd/1; ls /.dockerenv; cat /proc/self/cgroup";
     for (life, has_init, ids) in [(0, false, "1 0"), (2, false, "1 0"), (2, true, "7 1")] {
         let run = run(text, |start| {
             (start.life, start.has_init) = (life, has_init)

@@ -125,10 +125,10 @@ table! { |m, call|
         SYS_mknod(Path path, Mode mode) => m.make_node(HERE, path, mode);
         SYS_mknodat(Fd base, Path path, Mode mode) => m.make_node(base, path, mode);
         SYS_fchown(Fd fd, Int, Int) => m.object_id(fd).and(DONE);
-        SYS_fchownat(Fd base, Path path, Int, Int, AT) => m.look_up(base, path, false)?.real().and(DONE);
-        SYS_lchown(Path path, Int, Int) => m.look_up(HERE, path, false)?.real().and(DONE);
+        SYS_fchownat(Fd base, Path path, Int, Int, AT flags) => m.status_at(base, path, flags).and(DONE);
+        SYS_lchown(Path path, Int, Int) => m.status_at(HERE, path, AT_SYMLINK_NOFOLLOW as u64).and(DONE);
         /// All files stay those of the one user.
-        SYS_chown(Path path, Int, Int) => m.look_up(HERE, path, false)?.real().and(DONE);
+        SYS_chown(Path path, Int, Int) => m.status_at(HERE, path, 0).and(DONE);
         /// Only `POSIX_FADV_DONTNEED` has an effect: it drops the pages that a failed sync has lost.
         SYS_fadvise64(Fd fd, Size offset, Size size, Int) [is(3, POSIX_FADV_DONTNEED) => Stop, ALWAYS => Ignore] =>
             m.drop_pages(fd, offset, size);

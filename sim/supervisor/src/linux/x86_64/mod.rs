@@ -4,6 +4,7 @@ mod cpuid;
 pub(crate) mod filter;
 mod frame;
 mod instructions;
+mod operands;
 mod rdrand;
 mod registers;
 mod sites;
