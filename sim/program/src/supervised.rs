@@ -13,7 +13,6 @@ use netsplit_testbed::world::latency::Latency;
 use netsplit_testbed::world::runtime::Backend;
 
 use crate::date::Date;
-use crate::harness::assertions::ASSERTION;
 use crate::maelstrom::checks::OPERATIONS_SUCCEED;
 use crate::maelstrom::invariants::{ANSWERS_INIT, KEEPS_RUNNING, NO_ENDLESS_LOOP};
 use crate::system::mode::COMMANDS_SUCCEED;
@@ -27,6 +26,8 @@ const NOT_REPEATABLE: &str = "a thread ran for long without a system call and wa
 
 /// What follows the news that a server has reached the limit on memory.
 pub(crate) const MORE_MEMORY: &str = ". Raise it with `memory` in its class, as in memory = \"4GiB\", or with `mem_limit` in a compose file";
+
+const MORE_DISK: &str = ". Raise it with `disk` in its class, as in disk = \"8GiB\", or with `storage_opt.size` in a compose file";
 
 /// Violations by a program that has ended, and by one that has not done its work. Both modes use these names.
 const ENDS: [&str; 2] = [KEEPS_RUNNING, NO_ENDLESS_LOOP];
@@ -56,10 +57,8 @@ pub(crate) struct Reports {
     last: BTreeMap<NodeId, (Report, bool)>,
     exceeded_limits: BTreeSet<String>,
     code_files: BTreeSet<PathBuf>,
-    /// The first change in a mount that two nodes have: the node, the path, and the name of the mount.
-    shared_change: Option<(NodeId, PathBuf, String)>,
-    /// The ports that a server has bound only for IPv6 and so has not served at, with whether another node has tried.
-    ipv6_only: BTreeMap<(NodeId, u16), bool>,
+    /// The first socket or named pipe in a shared mount by which a node has tried to reach another.
+    unshared: Option<(NodeId, String)>,
 }
 
 impl Reports {
@@ -70,16 +69,8 @@ impl Reports {
         self.survived.append(&mut report.survived);
         self.exceeded_limits.append(&mut report.exceeded_limits);
         self.code_files.append(&mut report.code_files);
-        let change = report
-            .shared_changes
-            .pop_first()
-            .map(|(name, path)| (node, path, name));
-        self.shared_change = self.shared_change.take().or(change);
-        for (port, is_tried) in &report.ipv6_only_ports {
-            if *is_tried || !report.has_served {
-                *self.ipv6_only.entry((node, *port)).or_default() |= is_tried;
-            }
-        }
+        let unshared = report.unshared.pop_first().map(|name| (node, name));
+        self.unshared = self.unshared.take().or(unshared);
         self.last.insert(node, (report, has_ended));
     }
 
@@ -107,11 +98,10 @@ impl Reports {
     fn excuse(&self, run: &Run) -> Option<String> {
         if !self.exceeded_limits.is_empty() {
             let limits = joined(&self.exceeded_limits, " and ");
-            let hint = if limits.ends_with("of memory") {
-                MORE_MEMORY
-            } else {
-                ""
-            };
+            let hints = [("of memory", MORE_MEMORY), ("of files", MORE_DISK)].into_iter();
+            let hint = String::from_iter(
+                hints.filter_map(|(limit, hint)| limits.contains(limit).then_some(hint)),
+            );
             return Some(format!(
                 "a node has reached the supervisor's limit of {limits}{hint}"
             ));
@@ -158,38 +148,14 @@ impl Reports {
         }
     }
 
-    /// Makes a result UNKNOWN that a server explains which listens only for IPv6. That makes no wrong answer right.
-    fn blame_ipv6(&self, run: &mut Run) {
-        let tried = self.ipv6_only.iter().find(|(_, is_tried)| **is_tried);
-        let Some(((node, port), is_tried)) = tried.or(self.ipv6_only.first_key_value()) else {
+    /// Makes any result UNKNOWN if a node has tried to reach another through a shared mount, since no bytes pass there.
+    fn refuse_unshared(&self, run: &mut Run) {
+        let Some((node, name)) = &self.unshared else {
             return;
         };
         let why = format!(
-            "{node} listens at port {port} only for IPv6, and nodes reach each other only over IPv4: bind it to 0.0.0.0 too"
-        );
-        // One that a peer has tried to reach can make that peer fail in any way.
-        let is_explained = |violation: &Violation| {
-            let is_of_peer =
-                [KEEPS_RUNNING, COMMANDS_SUCCEED, ASSERTION].contains(&violation.broken);
-            STALLS.contains(&violation.broken) || *is_tried && is_of_peer
-        };
-        match &run.violations[..] {
-            [] if run.unknown.is_empty() => {}
-            [] => run.unknown.insert(run.missed, why),
-            violations if violations.iter().all(is_explained) => run.acquit(&why),
-            _ => {}
-        }
-    }
-
-    /// Makes any result UNKNOWN if a node has changed a mount that another has, since that one has not seen the change.
-    fn refuse_shared_change(&self, run: &mut Run) {
-        let Some((node, path, name)) = &self.shared_change else {
-            return;
-        };
-        let path = printable(path.as_os_str().as_encoded_bytes(), 200);
-        let why = format!(
-            "a folder that nodes share cannot be simulated: {node} has changed {path} in the mount {name}. \
-             Give each node a folder of its own, or put the files there before the run"
+            "{node} has tried to reach another node through {}, which cannot be simulated: let them talk over TCP",
+            printable(name, 300)
         );
         match run.violations.is_empty() {
             true => run.make_unknown(why),
@@ -208,14 +174,13 @@ impl Reports {
         run.executed = Executed::of(&self.code_files);
         if let Some(trouble) = trouble {
             run.make_unknown(trouble.to_owned());
-        } else if self.shared_change.is_some() {
-            self.refuse_shared_change(run);
+        } else if self.unshared.is_some() {
+            self.refuse_unshared(run);
         } else if !run.violations.is_empty()
             && let Some(excuse) = self.excuse(run)
         {
             run.acquit(&excuse);
         }
-        self.blame_ipv6(run);
         let mut causes = String::new();
         if !self.unsupported_calls.is_empty() {
             let calls = joined(&self.unsupported_calls, ", ");

@@ -39,10 +39,11 @@ fn outfit(system: &Description, id: NodeId) -> Outfit {
             .or(service.and_then(|service| service.memory_limit)),
         has_init: service.is_some_and(|service| service.has_init),
         has_terminal: service.is_some_and(|service| service.has_terminal),
+        is_suite: service.is_some_and(|service| service.is_suite),
     }
 }
 
-/// Starts a command at the present address of a node. If that fails, the run ends.
+/// Starts a command at the present addresses of a node. If that fails, the run ends.
 pub(super) fn start(
     run: &mut Run,
     (id, owner): (NodeId, Owner),
@@ -53,7 +54,7 @@ pub(super) fn start(
     let mut launch = Launch {
         program: &command.program,
         hostname: run.system.hostname(id),
-        address: Some(run.nodes[&id].address),
+        network: Some(run.network_of(id)),
         seed: run.guests.seed,
         clock: clock(now),
         outfit: outfit(&run.system, id),
@@ -94,6 +95,9 @@ pub(super) fn step(
         costs_ns: (costs.message.as_nanos(), costs.kib.as_nanos()),
         undelivered: Some(links.undelivered(owner, out.undelivered())),
     };
+    if let Some(bindings) = run.foreign_bindings(id) {
+        hosted.node.set_foreign_bindings(bindings);
+    }
     let mut stepped = hosted.step(&mut run.guests, turn, Timer::Wake(owner), out);
     let [was_busy, busy_until] = stepped.busy_until_ns.map(Time::from_nanos);
     let was_busy = was_busy.max(now.mono);

@@ -15,12 +15,14 @@ use super::completion::{self, Composed};
 use super::installation::Installation;
 use super::options::{Class, Options};
 use super::service_names::is_asked;
+use super::topology::Topology;
 use crate::clients::driver::Drivers;
 use crate::clients::table::{Chosen, Table};
 use crate::container::service::Service;
 use crate::file::{error_at, invalid};
 use crate::harness::selection::Test;
 use crate::host::programs::{Command, DIRECTORY};
+use crate::suite::verdict::Policy;
 use crate::templates::{self, Node, Variables, fixed};
 use crate::values::Words;
 
@@ -32,9 +34,12 @@ pub(crate) struct Description {
     pub(super) source: Source,
     /// They have their first addresses.
     pub(crate) nodes: Nodes,
+    pub(super) topology: Arc<Topology>,
     /// The compose file, and the service of each node that comes from it.
     pub(super) composed: Option<Composed>,
     pub(crate) services: BTreeMap<NodeId, Service>,
+    /// Which failures of its test suite count.
+    pub(super) policy: Policy,
     /// The installation of each version.
     pub(crate) servers: BTreeMap<NodeId, Vec<Arc<Installation>>>,
     /// The servers that clients ask.
@@ -105,7 +110,8 @@ impl Description {
             .as_ref()
             .map(Composed::services)
             .unwrap_or_default();
-        let nodes = super::network::nodes(setup, &vocabulary, composed.as_ref(), &services)?;
+        let (nodes, topology) =
+            super::network::nodes(setup, &vocabulary, composed.as_ref(), &services)?;
         let (asked, is_driven) = (asked_servers(source, &options, &nodes)?, drivers.is_some());
         let table = Table {
             source,
@@ -122,10 +128,13 @@ impl Description {
                 false => table.choose(drivers, &serde_json::json!(Options::default()))?,
             },
             folder: completion::home(source, &options.origin.folder),
+            policy: Policy::new(&options.test)
+                .map_err(|(key, help)| invalid(source, &["test", key], help))?,
             composed,
             services,
             source: source.clone(),
             nodes,
+            topology,
             servers: BTreeMap::new(),
             asked,
             commands: Vec::new(),
@@ -213,9 +222,14 @@ impl Description {
         self.servers.iter().flat_map(of_node).collect()
     }
 
+    pub(crate) fn has_suite(&self) -> bool {
+        self.services.values().any(|service| service.is_suite)
+    }
+
     /// Whether a composer decides when it is set up, and what runs then.
     pub(crate) fn has_composer(&self) -> bool {
         self.options.is_autonomous()
+            || self.has_suite()
             || self
                 .servers
                 .values()

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use netsplit::NodeId;
 use netsplit_checkers::statements::Rule;
-use netsplit_supervisor::SDK_FILE;
+use netsplit_supervisor::{DISK_BYTES, SDK_FILE};
 use netsplit_testbed::Source;
 use netsplit_testbed::scenario::{ScenarioError, Vocabulary};
 use regex_lite::Regex;
@@ -21,6 +21,7 @@ use crate::file::{error_at, invalid};
 use crate::harness::assertions::STOP_FAULTS;
 use crate::harness::commands::{self, OWN_TEMPLATE, TEMPLATES, TestFile};
 use crate::host::programs::{Command, DIRECTORY};
+use crate::suite::service::add_variables;
 use crate::templates::{self, Variables};
 
 #[derive(Default)]
@@ -154,6 +155,18 @@ impl Description {
         Ok(installation)
     }
 
+    /// What the files of a server may take before the supervisor gives up. By default it has room for each file system with a size.
+    pub(crate) fn disk_bytes(&self, id: NodeId) -> u64 {
+        let containers = self.servers[&id]
+            .iter()
+            .flat_map(|version| &version.container);
+        let declared = containers
+            .map(|container| container.files.declared_bytes())
+            .max();
+        let usual = DISK_BYTES.saturating_add(declared.unwrap_or(0));
+        self.class(id).disk.0.unwrap_or(usual)
+    }
+
     /// The container of a server; none if its image is missing, and the scenario is to be skipped as `skip` says.
     fn container(
         &self,
@@ -178,7 +191,7 @@ impl Description {
             service.mounts.push(Mount {
                 target,
                 source,
-                volume: None,
+                ..Mount::default()
             });
         }
         let composed = self.composed.as_ref().filter(|_| class.image.is_empty());
@@ -202,7 +215,11 @@ impl Description {
                 }
             },
         };
-        let container = Container::new(&image, &service, &self.hostname(id), env);
+        let mut container = Container::new(&image, &service, &self.hostname(id), env);
+        if let Some(Container { start, .. }) = container.as_mut().ok().filter(|_| service.is_suite)
+        {
+            add_variables(&start.words, &mut start.variables);
+        }
         container.map(Some).map_err(|why| match composed {
             Some(composed) => composed.project.error(&service, "user", why),
             None => wrong("image", why),

@@ -5,11 +5,12 @@
 //! | `options`, `vocabulary`, `description`, `installation` | what a scenario says, and its checks |
 //! | `base`, `completion` | the key `extends`; the keys that a compose file, an image or test commands imply |
 //! | `inputs` | the variables and mounted files on which a run depends |
-//! | `network`, `service_names` | the addresses and names of nodes |
+//! | `topology`, `network`, `name_service`, `service_names` | the networks of nodes, who gets what they send, and their names |
 //! | `workload` | the workload and its checkers |
 //! | `evidence`, `trial`, `setup`, `calm` | whether the requests do what their names say, and the system starts and is set up in time |
 //! | `claims` | the evidence for servers, checks on logs and test commands |
 //! | `shared`, `composing` | what the processes of a run share; its test commands and assertions |
+//! | `discovery`, `suite`, `suite_trials` | which service is a test suite, its results within a run, and the runs that confirm them |
 //! | `mode`, `scenario`, `sweep`, `survey`, `any_mode` | the mode; reading, running and generating its scenarios |
 
 mod any_mode;
@@ -19,10 +20,12 @@ mod claims;
 mod completion;
 mod composing;
 pub(crate) mod description;
+mod discovery;
 mod evidence;
 mod inputs;
 pub(crate) mod installation;
 pub(crate) mod mode;
+mod name_service;
 mod network;
 mod opaque;
 pub(crate) mod options;
@@ -31,8 +34,11 @@ mod schema;
 mod service_names;
 mod setup;
 pub(crate) mod shared;
+mod suite;
+mod suite_trials;
 mod survey;
 mod sweep;
+mod topology;
 mod trial;
 mod vocabulary;
 mod workload;

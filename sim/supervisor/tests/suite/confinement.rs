@@ -2,13 +2,14 @@
 
 use std::fs;
 use std::io::{BufRead, BufReader, ErrorKind, Read};
-use std::net::TcpListener;
+use std::net::{TcpListener, UdpSocket};
 use std::os::unix::net::UnixListener;
 use std::process::{Command, Stdio};
 
 use netsplit_supervisor::{Directory, Ending};
 
 use crate::mapping::{self, Act};
+use crate::script::{Cluster, System};
 use crate::support::{Folder, PROBE, Run, launch, probe, shell, start};
 
 #[test]
@@ -89,6 +90,29 @@ fn sockets_reach_no_listener_and_are_reported() {
 }
 
 #[test]
+fn guest_on_a_network_reaches_no_socket_of_the_kernel_in_either_family() {
+    for (family, loopback) in [("", "127.0.0.1:0"), ("6", "[::1]:0")] {
+        let listener = TcpListener::bind(loopback).unwrap();
+        let receiver = UdpSocket::bind(loopback).unwrap();
+        let (tcp, udp) = (
+            listener.local_addr().unwrap(),
+            receiver.local_addr().unwrap(),
+        );
+        Cluster::new(1).check(&format!(
+            "socket a tcp{family}; connect a {tcp} => ECONNREFUSED; bind a {tcp}; listen a; socket b udp{family}; sendto b x {udp};
+            socket d udp{family}; bind d {udp}; sendto b y {udp}; recv d 9 => 1 'y'"
+        ));
+        listener.set_nonblocking(true).unwrap();
+        receiver.set_nonblocking(true).unwrap();
+        assert_eq!(listener.accept().unwrap_err().kind(), ErrorKind::WouldBlock);
+        assert_eq!(
+            receiver.recv(&mut [0]).unwrap_err().kind(),
+            ErrorKind::WouldBlock
+        );
+    }
+}
+
+#[test]
 fn environment_is_fixed_but_for_the_paths_of_runtimes() {
     let script = r#"echo "$CARGO_MANIFEST_DIR|$LANG|$TZ|$(uname -n)|$HOME|$(command -v uname)""#;
     assert_eq!(
@@ -101,7 +125,7 @@ fn environment_is_fixed_but_for_the_paths_of_runtimes() {
 fn limit_at_which_a_call_fails_is_reported() {
     for (script, limit) in [
         ("while :; do sleep 9 & done", "256 processes"),
-        ("truncate -s 2G /big", "1 GiB of files"),
+        ("fallocate -l 2G /big", "1 GiB of files"),
     ] {
         let report = launch(shell(script)).guest.report();
         assert_eq!(Vec::from_iter(report.exceeded_limits), [limit]);

@@ -352,10 +352,10 @@ fn failing_disk_refuses_every_change() {
 fn unlinked_files_take_no_space_for_good() {
     let mut node = Node::new();
     for _ in 0..4 {
-        node.check("open a t w create; unlink t; pwrite a x 400000000; close a");
+        node.check("open a t w create; unlink t; allocate a 0 400000000; close a");
     }
-    node.check("open a t w create; unlink t; pwrite a x 900000000; open b f w create");
-    node.check("pwrite b x 900000000 => ENOSPC; close a; pwrite b x 900000000");
+    node.check("open a t w create; unlink t; allocate a 0 900000000; open b f w create");
+    node.check("allocate b 0 900000000 => ENOSPC; close a; allocate b 0 900000000");
 }
 
 #[test]

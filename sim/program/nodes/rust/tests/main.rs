@@ -11,11 +11,14 @@ mod images;
 mod last_write_wins;
 mod matrix;
 mod misbehaviour;
+mod networks;
 mod operators;
 mod relays;
 mod scenario;
 mod service_names;
 mod stopped;
+mod storage;
+mod suites;
 mod supervision;
 mod sweeps;
 mod systems;
@@ -62,6 +65,7 @@ fn main() -> ExitCode {
         workloads::all,
         faults::all,
         misbehaviour::all,
+        networks::all,
         operators::all,
         abandoning::all,
         commands::all,
@@ -74,6 +78,8 @@ fn main() -> ExitCode {
         relays::all,
         service_names::all,
         stopped::all,
+        storage::all,
+        suites::all,
         supervision::all,
         sweeps::all,
         systems::all,

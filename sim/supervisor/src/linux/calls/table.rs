@@ -112,12 +112,12 @@ table! { |m, call|
         SYS_umask(Mode mask) => value(std::mem::replace(&mut m.process_mut().umask, mask as u32 & 0o777));
         SYS_truncate(Path path, Size size) => m.truncate(path, size);
         SYS_ftruncate(Fd fd, Size size) => m.expect(Change::Written(fd, IN_MODIFY)).resize_open(fd, size);
-        /// It reserves space, punches holes and zeroes ranges. Holes count towards the limit of a node's files.
+        /// It reserves space, punches holes and zeroes ranges. Reserved space counts towards the limit of a node's files.
         SYS_fallocate(Fd, Int, Size, Size) => m.allocate(call);
         SYS_chmod(Path path, Mode mode) => m.annotate(HERE, path, permit(mode));
         SYS_fchmod(Fd fd, Mode mode) => m.annotate(fd, 0, permit(mode));
         SYS_fchmodat(Fd base, Path path, Mode mode) => m.annotate(base, path, permit(mode));
-        /// Reads set the time of access as under `relatime`. The times of a directory do not follow its entries.
+        /// Reads set the time of access as under `relatime`. The times of a directory follow its entries only in a mount that nodes share.
         SYS_utimensat(Fd base, Path path, Ptr times, AT) => m.touch(base, path, times, 1);
         SYS_utimes(Path path, Ptr times) => m.touch(HERE, path, times, MICROSECOND);
         SYS_futimesat(Fd base, Path path, Ptr times) => m.touch(base, path, times, MICROSECOND);
@@ -140,8 +140,8 @@ table! { |m, call|
         SYS_fstat(Fd fd, Ptr to) => m.object_status(m.object_id(fd)?)?.tell_stat(m, to);
         SYS_newfstatat(Fd base, Path path, Ptr to, AT flags) => m.status_at(base, path, flags)?.tell_stat(m, to);
         SYS_statx(Fd base, Path path, AT flags, Ptr, Ptr to) => m.status_at(base, path, flags)?.tell_statx(m, to);
-        SYS_statfs(Path path, Ptr to) => m.status_at(HERE, path, 0).and_then(|_| m.tell(to, &m.file_system())).and_then(|_| m.mark_cgroup(path, to));
-        SYS_fstatfs(Fd fd, Ptr to) => m.object_id(fd).and_then(|_| m.tell(to, &m.file_system()));
+        SYS_statfs(Path path, Ptr to) => m.status_at(HERE, path, 0)?.tell_statfs(m, to).and_then(|_| m.mark_cgroup(path, to));
+        SYS_fstatfs(Fd fd, Ptr to) => m.object_status(m.object_id(fd)?)?.tell_statfs(m, to);
         SYS_access(Path path, ACCESS wanted) => m.access(HERE, path, wanted, 0);
         SYS_faccessat(Fd base, Path path, ACCESS wanted) => m.access(base, path, wanted, 0);
         SYS_faccessat2(Fd base, Path path, ACCESS wanted, AT flags) => m.access(base, path, wanted, flags);
@@ -176,7 +176,7 @@ table! { |m, call|
         SYS_io_destroy(Ptr context) => m.destroy_context(context);
     }
     Sockets {
-        /// TCP and UDP to other nodes over IPv4. Within the node also IPv6, Unix sockets and the netlink of routes and of sockets. TCP has no `TIME_WAIT`
+        /// TCP and UDP to other nodes, over IPv4 and IPv6. Within the node also Unix sockets and the netlink of routes and of sockets. TCP has no `TIME_WAIT`
         /// and no urgent data. In the mode `program` it fails.
         SYS_socket(FAMILY, SOCK, Int) => m.new_socket(call);
         SYS_socketpair(FAMILY family, SOCK flags, Int, Pair ends) => m.socket_pair(family as i32, flags, ends);
@@ -190,11 +190,11 @@ table! { |m, call|
         SYS_getsockopt(Fd, LEVEL, Int, Ptr, Ptr) => m.get_option(call);
         /// The backlog has no limit.
         SYS_listen(Fd fd, Int) Prepares => m.socket_id(fd).and_then(|id| m.objects.sockets.listen(id)).and(DONE);
-        /// Options of addresses, timeouts, keepalives, `TCP_USER_TIMEOUT` and `SO_LINGER` have an effect. Sizes of buffers and `SO_RCVLOWAT` have none.
+        /// Options of addresses, multicast, broadcast, hop limits, traffic classes, timeouts, keepalives, `TCP_USER_TIMEOUT` and `SO_LINGER` have an effect. Sizes of buffers and `SO_RCVLOWAT` have none.
         SYS_setsockopt(Fd, LEVEL, Int, Bytes, Int) => m.set_option(call);
         /// A datagram to a closed port of another node is lost without an error. Queues of Unix datagrams have no limit.
         SYS_sendto(Fd, Bytes, Size, MSG, Addr, Int) Restarts => m.socket_transfer(call);
-        /// Unix sockets pass descriptors.
+        /// Unix sockets pass descriptors. Datagrams have the control data `PKTINFO`, hop limit and traffic class.
         SYS_sendmsg(Fd, Message header, MSG flags) Restarts => m.message(call, header, flags);
         SYS_recvfrom(Fd, Filled, Size, MSG, FilledAddr, Ptr) Restarts => m.socket_transfer(call);
         SYS_recvmsg(Fd, FilledMessage header, MSG flags) Restarts => m.message(call, header, flags);
