@@ -13,7 +13,6 @@ use netsplit_testbed::world::latency::Latency;
 use netsplit_testbed::world::runtime::Backend;
 
 use crate::date::Date;
-use crate::harness::assertions::ASSERTION;
 use crate::maelstrom::checks::OPERATIONS_SUCCEED;
 use crate::maelstrom::invariants::{ANSWERS_INIT, KEEPS_RUNNING, NO_ENDLESS_LOOP};
 use crate::system::mode::COMMANDS_SUCCEED;
@@ -60,8 +59,6 @@ pub(crate) struct Reports {
     code_files: BTreeSet<PathBuf>,
     /// The first socket or named pipe in a shared mount by which a node has tried to reach another.
     unshared: Option<(NodeId, String)>,
-    /// The ports that a server has bound only for IPv6 and so has not served at, with whether another node has tried.
-    ipv6_only: BTreeMap<(NodeId, u16), bool>,
 }
 
 impl Reports {
@@ -74,11 +71,6 @@ impl Reports {
         self.code_files.append(&mut report.code_files);
         let unshared = report.unshared.pop_first().map(|name| (node, name));
         self.unshared = self.unshared.take().or(unshared);
-        for (port, is_tried) in &report.ipv6_only_ports {
-            if *is_tried || !report.has_served {
-                *self.ipv6_only.entry((node, *port)).or_default() |= is_tried;
-            }
-        }
         self.last.insert(node, (report, has_ended));
     }
 
@@ -156,29 +148,6 @@ impl Reports {
         }
     }
 
-    /// Makes a result UNKNOWN that a server explains which listens only for IPv6. That makes no wrong answer right.
-    fn blame_ipv6(&self, run: &mut Run) {
-        let tried = self.ipv6_only.iter().find(|(_, is_tried)| **is_tried);
-        let Some(((node, port), is_tried)) = tried.or(self.ipv6_only.first_key_value()) else {
-            return;
-        };
-        let why = format!(
-            "{node} listens at port {port} only for IPv6, and nodes reach each other only over IPv4: bind it to 0.0.0.0 too"
-        );
-        // One that a peer has tried to reach can make that peer fail in any way.
-        let is_explained = |violation: &Violation| {
-            let is_of_peer =
-                [KEEPS_RUNNING, COMMANDS_SUCCEED, ASSERTION].contains(&violation.broken);
-            STALLS.contains(&violation.broken) || *is_tried && is_of_peer
-        };
-        match &run.violations[..] {
-            [] if run.unknown.is_empty() => {}
-            [] => run.unknown.insert(run.missed, why),
-            violations if violations.iter().all(is_explained) => run.acquit(&why),
-            _ => {}
-        }
-    }
-
     /// Makes any result UNKNOWN if a node has tried to reach another through a shared mount, since no bytes pass there.
     fn refuse_unshared(&self, run: &mut Run) {
         let Some((node, name)) = &self.unshared else {
@@ -212,7 +181,6 @@ impl Reports {
         {
             run.acquit(&excuse);
         }
-        self.blame_ipv6(run);
         let mut causes = String::new();
         if !self.unsupported_calls.is_empty() {
             let calls = joined(&self.unsupported_calls, ", ");

@@ -104,7 +104,7 @@ impl Project {
             services,
             inactive,
         };
-        project.add_links()?;
+        project.join_networks()?;
         project.check_dependencies()?;
         project.share_mounts()?;
         Ok(project)

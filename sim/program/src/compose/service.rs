@@ -127,8 +127,6 @@ impl Reader<'_> {
             "working_dir" => service.working_dir = self.unless_empty()?,
             "hostname" => service.hostname = self.unless_empty()?,
             "container_name" => service.names.extend(self.unless_empty()?),
-            "networks" => self.read_networks(service)?,
-            "extra_hosts" => self.read_extra_hosts(service),
             "volumes" | "volumes_from" | "tmpfs" | "secrets" | "configs" | "shm_size"
             | "storage_opt" => self.read_storage(service)?,
             "depends_on" => service.depends_on.extend(self.dependencies()?),
@@ -156,7 +154,7 @@ impl Reader<'_> {
                         self.invalid("write a signal such as SIGINT, or its number")
                     })?);
             }
-            "network_mode" if *value == "bridge" => {}
+            key if super::networks::KEYS.contains(&key) => {}
             "init" | "tty" | "stop_grace_period" => self.read_process(service)?,
             "mem_limit" => service.memory_limit = self.memory_limit(value)?,
             "profiles" => service.profiles = listed(value).iter().filter_map(text_of).collect(),

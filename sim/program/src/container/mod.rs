@@ -18,6 +18,7 @@ mod files;
 pub(crate) mod health;
 pub(crate) mod image;
 mod layers;
+pub(crate) mod network;
 mod reference;
 pub(crate) mod service;
 mod sparse;

@@ -1,13 +1,13 @@
 //! The settings of a container beside those of its image.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::Ipv4Addr;
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 
 use netsplit::Span;
 
 use super::health::HealthSettings;
+use super::network::Networking;
 
 /// A service of a compose file. What it leaves out is the image's.
 #[derive(Clone, Debug, Default)]
@@ -24,11 +24,9 @@ pub(crate) struct Service {
     pub(crate) user: Option<String>,
     pub(crate) working_dir: Option<String>,
     pub(crate) hostname: Option<String>,
-    /// All names by which other nodes find it.
+    /// The names that it has in each of its networks.
     pub(crate) names: Vec<String>,
-    pub(crate) address: Option<Ipv4Addr>,
-    /// Further names with their addresses.
-    pub(crate) extra_hosts: Vec<(String, Ipv4Addr)>,
+    pub(crate) networking: Networking,
     pub(crate) mounts: Vec<Mount>,
     /// Its secrets and configs that are no files of the machine.
     pub(crate) text_files: Vec<TextFile>,

@@ -12,7 +12,7 @@ use crate::host::sockets;
 use crate::output::trace_note;
 use crate::suite::report;
 use crate::system::mode::{System, Timer};
-use crate::system::shared::{Run, world_time};
+use crate::system::shared::{Dial, Run, world_time};
 
 /// The end of the output that is kept. It may be a report.
 const KEPT_BYTES: usize = 16 << 20;
@@ -92,8 +92,13 @@ impl Server {
             }
             for departure in &step.departures {
                 match departure {
-                    Departure::Connect(id, _, to) => {
-                        wire.on_connect(*id, run.node_at(*to.ip()), to.port())
+                    &Departure::Connect(id, from, to) => {
+                        let dial = Dial {
+                            from,
+                            to,
+                            is_refused: false,
+                        };
+                        wire.on_connect(id, run.receiver(self.me, dial, false), to.port());
                     }
                     Departure::Segment(id, segment) => wire.on_sent(now, *id, segment),
                     _ => {}

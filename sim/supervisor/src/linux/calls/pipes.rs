@@ -50,7 +50,12 @@ impl Machine {
     /// The inode and the mode of a file, if that is a named pipe of the node or of its image.
     pub(super) fn named_pipe(&mut self, path: &Path, real: &Real) -> Option<(u64, u32)> {
         if !real.is_own {
-            let mode = self.overlay.attributes(&real.metadata).mode;
+            let mode = self
+                .overlay
+                .place(path)
+                .overlay
+                .attributes(&real.metadata)
+                .mode;
             let is_pipe = mode & libc::S_IFMT == libc::S_IFIFO && real.metadata.is_file();
             return is_pipe.then(|| (self.real_status(path, &real.metadata, false).inode, mode));
         }

@@ -229,7 +229,7 @@ impl Machine {
                 .is_file()
                 .then(|| modified_ns(metadata))
                 .or_else(of_folder);
-            let attributes = self.overlay.attributes(metadata);
+            let attributes = place.overlay.attributes(metadata);
             Status {
                 times: Times::all(wall_ns.unwrap_or(0)),
                 links: attributes.links,

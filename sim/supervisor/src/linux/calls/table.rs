@@ -125,10 +125,10 @@ table! { |m, call|
         SYS_mknod(Path path, Mode mode) => m.make_node(HERE, path, mode);
         SYS_mknodat(Fd base, Path path, Mode mode) => m.make_node(base, path, mode);
         SYS_fchown(Fd fd, Int, Int) => m.object_id(fd).and(DONE);
-        SYS_fchownat(Fd base, Path path, Int, Int, AT) => m.look_up(base, path, false)?.real().and(DONE);
-        SYS_lchown(Path path, Int, Int) => m.look_up(HERE, path, false)?.real().and(DONE);
+        SYS_fchownat(Fd base, Path path, Int, Int, AT flags) => m.status_at(base, path, flags).and(DONE);
+        SYS_lchown(Path path, Int, Int) => m.status_at(HERE, path, AT_SYMLINK_NOFOLLOW as u64).and(DONE);
         /// All files stay those of the one user.
-        SYS_chown(Path path, Int, Int) => m.look_up(HERE, path, false)?.real().and(DONE);
+        SYS_chown(Path path, Int, Int) => m.status_at(HERE, path, 0).and(DONE);
         /// Only `POSIX_FADV_DONTNEED` has an effect: it drops the pages that a failed sync has lost.
         SYS_fadvise64(Fd fd, Size offset, Size size, Int) [is(3, POSIX_FADV_DONTNEED) => Stop, ALWAYS => Ignore] =>
             m.drop_pages(fd, offset, size);
@@ -176,7 +176,7 @@ table! { |m, call|
         SYS_io_destroy(Ptr context) => m.destroy_context(context);
     }
     Sockets {
-        /// TCP and UDP to other nodes over IPv4. Within the node also IPv6, Unix sockets and the netlink of routes and of sockets. TCP has no `TIME_WAIT`
+        /// TCP and UDP to other nodes, over IPv4 and IPv6. Within the node also Unix sockets and the netlink of routes and of sockets. TCP has no `TIME_WAIT`
         /// and no urgent data. In the mode `program` it fails.
         SYS_socket(FAMILY, SOCK, Int) => m.new_socket(call);
         SYS_socketpair(FAMILY family, SOCK flags, Int, Pair ends) => m.socket_pair(family as i32, flags, ends);
@@ -190,11 +190,11 @@ table! { |m, call|
         SYS_getsockopt(Fd, LEVEL, Int, Ptr, Ptr) => m.get_option(call);
         /// The backlog has no limit.
         SYS_listen(Fd fd, Int) Prepares => m.socket_id(fd).and_then(|id| m.objects.sockets.listen(id)).and(DONE);
-        /// Options of addresses, timeouts, keepalives, `TCP_USER_TIMEOUT` and `SO_LINGER` have an effect. Sizes of buffers and `SO_RCVLOWAT` have none.
+        /// Options of addresses, multicast, broadcast, hop limits, traffic classes, timeouts, keepalives, `TCP_USER_TIMEOUT` and `SO_LINGER` have an effect. Sizes of buffers and `SO_RCVLOWAT` have none.
         SYS_setsockopt(Fd, LEVEL, Int, Bytes, Int) => m.set_option(call);
         /// A datagram to a closed port of another node is lost without an error. Queues of Unix datagrams have no limit.
         SYS_sendto(Fd, Bytes, Size, MSG, Addr, Int) Restarts => m.socket_transfer(call);
-        /// Unix sockets pass descriptors.
+        /// Unix sockets pass descriptors. Datagrams have the control data `PKTINFO`, hop limit and traffic class.
         SYS_sendmsg(Fd, Message header, MSG flags) Restarts => m.message(call, header, flags);
         SYS_recvfrom(Fd, Filled, Size, MSG, FilledAddr, Ptr) Restarts => m.socket_transfer(call);
         SYS_recvmsg(Fd, FilledMessage header, MSG flags) Restarts => m.message(call, header, flags);
