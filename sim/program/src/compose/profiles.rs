@@ -50,6 +50,9 @@ pub(super) fn read_active(
         };
         let others = service.depends_on.iter().map(|(other, _)| other.clone());
         needed.extend(others.filter(is_needed));
+        needed.extend(service.volumes_from.iter().map(|(other, _)| other.clone()));
+        let mode = all[&name]["network_mode"].as_str().unwrap_or_default();
+        needed.extend(mode.strip_prefix("service:").map(str::to_owned));
         services.insert(name, service);
     }
     let inactive = names.iter().filter(|name| !services.contains_key(**name));

@@ -320,12 +320,13 @@ fn values_are_those_that_compose_gives_a_container() {
 #[test]
 fn service_runs_by_its_profile_or_since_another_needs_it() {
     let compose = "services:\n  api: {image: x, depends_on: {trace: {required: false}}}\n  trace: {image: x, profiles: [debug]}\n  \
-        seed: {image: x, profiles: [data]}\n  lint: {image: x, profiles: [test]}\n  test: {image: x, profiles: [test], depends_on: [seed]}";
+        seed: {image: x, profiles: [data]}\n  lint: {image: x, profiles: [test]}\n  test: {image: x, profiles: [test], depends_on: [seed], network_mode: 'service:vpn'}\n  \
+        vpn: {image: x, profiles: [test]}";
     let folder = Folder::with(&[("compose.yaml", compose)]);
     for (profile, wanted, expected) in [
-        (None, None, "api; trace seed lint test"),
-        (Some("debug"), None, "api trace; seed lint test"),
-        (None, Some("test"), "api seed test; trace lint"),
+        (None, None, "api; trace seed lint test vpn"),
+        (Some("debug"), None, "api trace; seed lint test vpn"),
+        (None, Some("test"), "api seed test vpn; trace lint"),
     ] {
         let profiles = Vec::from_iter(profile.map(str::to_owned));
         let selection = Selection {
