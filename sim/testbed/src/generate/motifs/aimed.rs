@@ -32,11 +32,15 @@ fn play(stage: &mut Stage) {
 fn strike(stage: &mut Stage, at: Span) {
     let (mode, setup) = (stage.mode, stage.setup);
     let of_world = match setup.contract.has_kernel && mode.has_disks {
+        // An application has its steps between messages, and seldom renames a file.
+        _ if setup.has_suite => [WorldEvent::Response, WorldEvent::LargeMessage],
         true => [WorldEvent::Rename, WorldEvent::RareSync],
         false => [WorldEvent::RareMessage, WorldEvent::RareArrival],
     };
     let event = match &texts(&mode.events)[..] {
-        own @ [_, ..] if stage.rng.often(50) => stage.rng.one(own),
+        own @ [_, ..] if stage.rng.often(if setup.has_suite { 20 } else { 50 }) => {
+            stage.rng.one(own)
+        }
         _ => stage.rng.one(&of_world).name(),
     };
     let kind = stage.kind(&[

@@ -41,7 +41,11 @@ impl<M: Mode> Nodes<'_, M> {
         to: NodeId,
         message: &M::Message,
     ) {
-        if to.is_client() {
+        let is_for_suite = || {
+            let servers = &env.setup.servers;
+            servers[servers.len() - env.setup.drivers..].contains(&to) && message.size() > 1
+        };
+        if to.is_client() || env.setup.has_suite && is_for_suite() {
             env.saw(self, slot, WorldEvent::Response);
         } else if env.watches(slot, WorldEvent::LargeMessage) && message.size() > 1 {
             env.saw_bytes(self, slot, message.size() as u64);
