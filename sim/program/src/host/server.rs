@@ -230,7 +230,9 @@ impl Server {
             storage.follow(*out.host());
         }
         let mut output = sockets::step(run, (hosted, Owner::Main), &self.links, now, out);
-        self.note_step(run, &output);
+        if self.note_step(run, &output) {
+            return self.end_suite(run, None, out);
+        }
         let accesses = std::mem::take(&mut output.accesses);
         let refused = run
             .storages

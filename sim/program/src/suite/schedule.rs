@@ -24,6 +24,8 @@ pub(crate) enum Plan {
     Rehearsal,
     /// So many, as in a test.
     Count(usize),
+    /// One that is killed after so many requests, and then a whole one.
+    Interrupted(usize),
     /// As in a test, but the run with this number stands still from the first time on. The faults end at the second time, and the run goes on
     /// when the system has had all its time to recover.
     Patient(usize, [Time; 2]),
@@ -128,7 +130,7 @@ impl Schedule {
             return;
         }
         let faults_last = match self.plan {
-            Plan::Rehearsal | Plan::Count(_) => true,
+            Plan::Rehearsal | Plan::Count(_) | Plan::Interrupted(_) => true,
             Plan::Patient(_, [_, end]) if now >= end => false,
             _ => stage == Stage::Driving,
         };
@@ -150,7 +152,8 @@ impl Schedule {
                 self.lanes[0].due = (!self.is_done).then_some(now);
                 self.lanes[1].due = (self.started == 2).then_some(now);
             }
-            Plan::Rehearsal => {}
+            Plan::Interrupted(_) if is_idle => self.lanes[0].due = Some(now),
+            Plan::Rehearsal | Plan::Interrupted(_) => {}
             Plan::Count(runs) if self.started >= runs => self.is_done = is_idle,
             _ if !self.rehearsal.repeats() && !is_first => self.is_done = is_idle,
             // The only run begins where faults are likely.
@@ -258,12 +261,18 @@ impl Schedule {
     /// Whether the run on a node has had that time.
     pub(crate) fn hangs(&mut self, node: NodeId, now: Time) -> bool {
         let calm_since = match self.plan {
-            Plan::Rehearsal | Plan::Count(_) => Some(Time::ZERO),
+            Plan::Rehearsal | Plan::Count(_) | Plan::Interrupted(_) => Some(Time::ZERO),
             _ => self.calm_since,
         };
         let limit = self.limit() + self.lag(node, now);
         let running = self.lane(node).running.as_ref().zip(calm_since);
         running.is_some_and(|(running, since)| now >= running.started.max(since) + limit)
+    }
+
+    /// Whether the plan kills the run on a node before its last request leaves.
+    pub(crate) fn interrupts(&mut self, node: NodeId) -> bool {
+        let (plan, running) = (self.plan, self.lane(node).running.as_ref());
+        matches!((plan, running), (Plan::Interrupted(requests), Some(running)) if running.number == 0 && running.wire.requests() > requests)
     }
 
     /// Ends the run on a node. `read` gets its time, and returns its tests.

@@ -122,6 +122,15 @@ impl Wire {
         let (exchange, (kind, key)) = (&mut self.exchanges[index], describe(&request));
         (exchange.kind, exchange.key, exchange.outcome) = (kind, Some(key), outcome);
         connection.is_http |= kind != Kind::Other;
+        // A loop may poll without a sleep, or with one that is too short to be reported.
+        if let [.., before, own] = &mut self.exchanges[..=index]
+            && before.key == own.key
+            && kind != Kind::Write
+            && !std::mem::replace(&mut own.is_look, true)
+        {
+            let place = self.waits.partition_point(|wait| *wait <= own.at);
+            self.waits.insert(place, own.at);
+        }
         Some(())
     }
 
@@ -203,6 +212,17 @@ impl Wire {
         })
     }
 
+    pub(crate) fn requests(&self) -> usize {
+        self.exchanges.len()
+    }
+
+    /// How many requests have come before the first that failed, if one did.
+    pub(crate) fn first_failure(&self) -> Option<usize> {
+        self.exchanges
+            .iter()
+            .position(|exchange| exchange.outcome == Outcome::Failed)
+    }
+
     /// When the waits in this time have ended.
     pub(crate) fn waits(&self, during: &RangeInclusive<Time>) -> Vec<Time> {
         Vec::from_iter(self.waits.iter().copied().filter(|at| during.contains(at)))
@@ -279,6 +299,10 @@ mod tests {
                 .map(|at| at.as_nanos() / 1_000_000_000)
         };
         assert_eq!(second("POST /a 201, GET /a 200"), None);
+        assert_eq!(
+            second("POST /a 201, GET /a 200, GET /a 200, GET /a 200"),
+            Some(2)
+        );
         assert_eq!(second("wait, PUT /a 200, GET /a 200"), None);
         assert_eq!(second("wait, POST /a 201, wait, GET /a 200"), Some(2));
         assert_eq!(

@@ -102,6 +102,8 @@ pub(crate) struct Run {
     pub(crate) suite: Option<Schedule>,
     /// The runs of the suite that have ended, if it is a trial.
     pub(super) suite_runs: Vec<Finished>,
+    /// The numbers of the requests at which faults have interrupted runs of the suite.
+    pub(super) interruptions: Vec<usize>,
     pub(crate) discovery: Discovery,
     /// For the key and the subject of a fault that only a server can carry out: why it has failed, or `None` once it has not.
     pub(crate) attempts: BTreeMap<(&'static str, String), Option<String>>,
@@ -220,6 +222,7 @@ impl Run {
                 .then(|| composing::composer(&system, setup, seed, &aim)),
             suite: suite.ok().flatten(),
             suite_runs: Vec::new(),
+            interruptions: Vec::new(),
             discovery: Discovery::new(&system, &aim),
             seed,
             untested: setup.expect.untested.clone(),

@@ -19,6 +19,9 @@ use crate::suite::schedule::{Plan, Schedule};
 use crate::suite::verdict::{Verdict, first_failure};
 use crate::text::printable;
 
+/// So many interrupted runs of a suite are repeated without faults, to explain a failure.
+const MOST_INTERRUPTIONS: usize = 6;
+
 /// The schedule of a run; none if its system has no suite, or the run has another aim. The error says why the suite can test nothing.
 pub(super) fn schedule(
     system: &Description,
@@ -97,6 +100,7 @@ impl Run {
         if let Aim::Suite(plan) = self.aim {
             let is_over = match plan {
                 Plan::Patient(number, _) => number == finished.number,
+                Plan::Interrupted(_) => finished.number == 1,
                 _ => finished.hangs,
             };
             self.suite_runs.push(finished);
@@ -109,7 +113,8 @@ impl Run {
             return;
         };
         let mut counted = None;
-        if let Some(case) = first_failure(&finished, &rehearsal) {
+        let first = first_failure(&finished, &rehearsal);
+        if let Some(case) = first {
             match self.judge_failure(case, &finished, &rehearsal) {
                 Ok(evidence) => counted = Some((case, evidence)),
                 Err(why) => {
@@ -129,6 +134,8 @@ impl Run {
                 }
             }
         }
+        self.interruptions
+            .extend(first.and(finished.wire.first_failure()));
         let assertions = &mut self.guests.assertions;
         for case in &finished.cases {
             match (&case.failure, rehearsal.case(finished.number, &case.name)) {
@@ -194,6 +201,7 @@ impl Run {
         };
         if !self.is_control() {
             self.compare_with_calm(case, run)?;
+            self.compare_with_interrupted(case, run, rehearsal)?;
         }
         let company = if run.had_company {
             ", while the suite runs twice at once"
@@ -224,21 +232,49 @@ impl Run {
         let Some((calm, own)) = failures.find(|(_, own)| own.name == case.name) else {
             return Ok(());
         };
+        let why = format!(
+            "also fails without faults, in run {} of the suite",
+            calm.number + 1
+        );
+        self.doubt(own, &why);
+        Err("it also fails without faults")
+    }
+
+    /// Acquits the system if the test fails for what an interrupted run of the suite has left behind. A suite that passes twice at once
+    /// does not depend on that.
+    fn compare_with_interrupted(
+        &mut self,
+        case: &Case,
+        run: &Finished,
+        rehearsal: &Rehearsal,
+    ) -> Result<(), &'static str> {
+        // The request that failed may have been carried out.
+        let first = self.interruptions.iter().take(MOST_INTERRUPTIONS);
+        let mut points = first.flat_map(|requests| [*requests, requests + 1]);
+        let fails_after =
+            |requests| suite_trials::failures_after(&self.source, requests).contains(&case.name);
+        if rehearsal.overlaps() || !points.any(fails_after) {
+            return Ok(());
+        }
+        if run.is_decisive {
+            self.doubt(case, "also fails without faults after an interrupted run of the suite. Let it clean up before it begins");
+        }
+        Err("an interrupted run of the suite has left data behind")
+    }
+
+    /// Makes the result unknown for a test that is not reliable, unless the scenario accepts that.
+    fn doubt(&mut self, case: &Case, why: &str) {
         let word = format!("{TEST_PREFIX}{}", case.name);
-        if !self
+        let is_accepted = self
             .untested
             .iter()
-            .any(|name| *name == word || name == TESTS_PASS)
-            && self.doubts.is_empty()
-        {
+            .any(|name| *name == word || name == TESTS_PASS);
+        if !is_accepted && self.doubts.is_empty() {
             self.doubts.push(format!(
-                "{} also fails without faults, in run {} of the suite, so its failure convicts nobody:{}\n  \
-                 If that is intended, write under [expect]: untested = [{word:?}]",
+                "a failure convicts nobody, since {} {why}:{}\n  If that is intended, write under [expect]: untested = [{word:?}]",
                 case.subject(),
-                calm.number + 1,
-                own.quoted()
+                case.quoted()
             ));
         }
-        Err("it also fails without faults")
     }
 }

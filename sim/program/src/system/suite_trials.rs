@@ -1,4 +1,4 @@
-//! The further runs that a test suite needs: its rehearsal, and the two that confirm a failure.
+//! The further runs that a test suite needs: its rehearsal, and those that confirm a failure.
 //!
 //! Each depends only on a scenario and a seed, so the verdict of a run is the same in a sweep and alone.
 
@@ -124,4 +124,22 @@ pub(super) fn calm_runs((source, seed): (&Source, u64), count: usize) -> Arc<Vec
     KNOWN
         .result(format!("{seed} {count}\n{}", source.text), trial)
         .unwrap_or_default()
+}
+
+/// The tests that fail without faults after a run of the suite was killed that had made so many requests.
+pub(super) fn failures_after(source: &Source, requests: usize) -> Vec<String> {
+    static KNOWN: Trials<Vec<String>> = Trials::new();
+    let trial = |source: &Source| {
+        let second = make(source, 0, Plan::Interrupted(requests))?
+            .runs
+            .into_iter()
+            .skip(1);
+        let failed = second
+            .flat_map(|run| run.cases)
+            .filter(|case| case.failure.is_some());
+        Ok(failed.map(|case| case.name).collect())
+    };
+    let known =
+        |source: Source| KNOWN.result(format!("{requests}\n{}", source.text), || trial(&source));
+    at_rest(source).and_then(known).unwrap_or_default()
 }

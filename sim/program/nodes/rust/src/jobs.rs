@@ -37,6 +37,9 @@ impl Queue {
                 .jobs
                 .get(id)
                 .map_or((404, String::new()), |done| (200, done.to_string())),
+            ["DELETE", "", "jobs", id, ..] => {
+                (200, self.jobs.remove(id).unwrap_or_default().to_string())
+            }
             ["POST", "", "take", ..] => {
                 let is_due = |id: &&String| {
                     self.jobs[*id] == 0 && !(self.bug == "forgets" && self.taken.contains(*id))
@@ -164,6 +167,11 @@ fn test(name: &str) -> Result<(), String> {
             )
         }
         "has_fixed_id" => get("POST /jobs/1").map(drop),
+        "cleans_up" => {
+            get("POST /jobs/2")?;
+            sleep(2 * WORK);
+            get("DELETE /jobs/2").map(drop)
+        }
         "wears_out" => {
             get(&post)?;
             require(

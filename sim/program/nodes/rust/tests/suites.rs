@@ -149,6 +149,12 @@ fn suite_that_fails_without_faults_convicts_nobody() {
     );
 }
 
+fn data_that_an_interrupted_test_has_left_convicts_nobody() {
+    let faults = "{ at = '1s', every = '1300ms', for = '900ms', crash = 'api' }";
+    let texts = ["after an interrupted run of the suite", "assert 409 == 200"];
+    application("", "cleans_up", faults, "").expect(RUN, 2, &texts);
+}
+
 fn suite_is_repeated_and_overlapped_only_as_far_as_it_allows() {
     let run = |tests, text| {
         application("", tests, "", "").expect("run test.toml --seeds 0..4", 0, &[text])
@@ -225,6 +231,7 @@ pub(crate) fn all() -> Vec<Trial> {
         test_that_still_fails_after_the_faults_always_counts,
         connections_of_the_tests_are_struck_only_on_request,
         suite_that_fails_without_faults_convicts_nobody,
+        data_that_an_interrupted_test_has_left_convicts_nobody,
         suite_is_repeated_and_overlapped_only_as_far_as_it_allows,
         suite_can_be_named_or_be_behind_a_profile,
         failure_of_a_sweep_shrinks_and_replays,

@@ -81,10 +81,10 @@ impl Server {
         }
     }
 
-    /// Takes what a step of the suite has done.
-    pub(super) fn note_step(&mut self, run: &mut Run, step: &Stepped) {
+    /// Takes what a step of the suite has done. Returns whether the suite is to be killed in that step.
+    pub(super) fn note_step(&mut self, run: &mut Run, step: &Stepped) -> bool {
         let Some(mut suite) = run.suite.take_if(|_| self.is_suite()) else {
-            return;
+            return false;
         };
         if let Some((wire, now)) = suite.wire(self.me, world_time()) {
             if !step.timeouts_ns.is_empty() {
@@ -105,7 +105,7 @@ impl Server {
                 }
             }
         }
-        run.suite = Some(suite);
+        let is_interrupted = run.suite.insert(suite).interrupts(self.me);
         let SuiteOutput { text, files } = &mut self.suite_output;
         text.extend(step.stdout.iter().chain(&step.stderr));
         if text.len() > 2 * KEPT_BYTES {
@@ -119,6 +119,7 @@ impl Server {
                 files.push(path.clone());
             }
         }
+        is_interrupted
     }
 
     /// Ends a run of the suite, which hangs if it has no ending.
@@ -138,7 +139,6 @@ impl Server {
             sockets::end(run, (hosted, Owner::Main), &mut self.links, out);
         }
         (self.phase, self.lines) = (Phase::Left, Default::default());
-        let text = String::from_utf8_lossy(&self.system.conceal_in_log(text)).into_owned();
         let name = self
             .system
             .options
@@ -146,7 +146,27 @@ impl Server {
             .service
             .as_deref()
             .unwrap_or_default();
-        let read = |took| report::cases(name, &reports, &text, (ending, took));
+        let conceal = |text: &mut String| {
+            let concealed = self
+                .system
+                .conceal_in_log(std::mem::take(text).into_bytes());
+            *text = String::from_utf8_lossy(&concealed).into_owned();
+        };
+        let read = |took| {
+            let mut cases = report::cases(
+                name,
+                &reports,
+                &String::from_utf8_lossy(&text),
+                (ending, took),
+            );
+            for case in &mut cases {
+                case.failure
+                    .iter_mut()
+                    .chain([&mut case.name])
+                    .for_each(conceal);
+            }
+            cases
+        };
         let suite = run.suite.as_mut();
         if let Some(finished) =
             suite.and_then(|suite| suite.on_end(self.me, world_time(), ending.is_none(), read))
