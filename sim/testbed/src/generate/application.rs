@@ -8,7 +8,7 @@ use toml::Value;
 
 use super::ScenarioGenerator;
 use super::motifs::Draft;
-use super::plan::{FaultEffect, Plan};
+use super::plan::{FaultEffect, Plan, PlannedFault};
 use crate::faults::target::Target;
 use crate::faults::{Facility, NO_SERVICE, WORDS, kinds};
 use crate::random::rng::Rng;
@@ -20,6 +20,9 @@ const ONE_LINK: usize = 40;
 const RANDOM_SIDES: usize = 25;
 /// Percentage of the sides that have all replicas of a service, and of the classes that stand for all their services.
 const WHOLE: usize = 50;
+/// Percentage of the faults that wait for an event which come at their time instead, in a system without a chief. Most services
+/// rename no file, sync none and have no role, so such a fault would strike only the database, or never.
+const WITHOUT_EVENT: usize = 50;
 
 impl ScenarioGenerator {
     /// Aims faults of the network at these links, if the swept file has a compose file with unlike services. The first node of a link
@@ -52,11 +55,15 @@ pub(super) fn fit(plan: &mut Plan, draft: &Draft<'_>, links: &[[NodeId; 2]]) {
             step.target = word;
         }
     }
+    let has_unlike_services = mode.servers.len() > 1;
+    if has_unlike_services {
+        application.spread(&mut plan.faults);
+    }
     for fault in &mut plan.faults {
         for targets in targets_of(&mut fault.effect) {
             application.name_services(targets);
         }
-        if mode.servers.len() > 1 && !application.links.is_empty() {
+        if has_unlike_services && !application.links.is_empty() {
             application.aim(&mut fault.effect);
         }
     }
@@ -104,6 +111,28 @@ struct Application<'a> {
 }
 
 impl Application<'_> {
+    /// Lets some faults strike a random server at their time, in place of the node of an event. At least one waits for nothing.
+    fn spread(&mut self, faults: &mut [PlannedFault]) {
+        let mut all_wait = faults.iter().all(|fault| fault.after.is_some());
+        let share = self.mode.chief().map_or(WITHOUT_EVENT, |_| 0);
+        let that_node = Value::from(Target::ThatNode);
+        for fault in faults.iter_mut().filter(|fault| fault.after.is_some()) {
+            if !std::mem::take(&mut all_wait) && !self.rng.often(share) {
+                continue;
+            }
+            (fault.after, fault.delay) = (None, None);
+            let server = Value::from(Target::Node(self.rng.one(self.servers)));
+            for group in targets_of(&mut fault.effect) {
+                let words = match group {
+                    Value::Array(words) => &mut words[..],
+                    word => std::slice::from_mut(word),
+                };
+                let named = words.iter_mut().filter(|word| **word == that_node);
+                named.for_each(|word| word.clone_from(&server));
+            }
+        }
+    }
+
     /// A role or a word such as `all` with its mark, if a service hides it. No node is printed by such a name.
     fn hidden_word(&self, word: &str) -> Option<String> {
         let is_word = WORDS.iter().any(|(known, _)| *known == word)

@@ -99,7 +99,8 @@ impl ScenarioGenerator {
         facts.excluded_faults.extend(survives::excluded(survives));
         (facts.runs_programs, facts.generator, facts.messages) = (true, &GENERATOR, &[]);
         // Faults break the streams of clients, but put none of them on a side of a partition.
-        (facts.has_clients, facts.client_streams) = (false, facts.streams);
+        facts.has_clients = false;
+        facts.client_streams = facts.streams && setup.workload.clients > 0;
         let mut setup = setup.clone();
         setup.contract.fault_model.clocks_apart = Some(CLOCKS_APART);
         setup.clock.offset = Span::ZERO;

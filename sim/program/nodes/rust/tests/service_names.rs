@@ -45,6 +45,11 @@ fn put_scenario(folder: &Folder, faults: &[&str], options: &str) {
 
 const ASKS_DB: &str = "client.asks = 'db'";
 
+/// The scenario of a seed for a file without clients, whose pace needs no runs.
+fn generated(folder: &Folder, file: &str, seed: u64) -> String {
+    folder.expect(&format!("sweep {file} --print-scenario {seed}"), 0, &[])
+}
+
 /// The faults that a replay announces.
 fn faults(folder: &Folder) -> Vec<String> {
     let trace = folder.expect("replay test.toml --trace", 0, &[]);
@@ -159,7 +164,7 @@ fn service_hides_a_word_and_sweeps_still_mean_the_word() {
         "{faults:?}"
     );
     assert!(faults[2].contains("any-1 others-1 one"), "{faults:?}");
-    let print = |seed| folder.expect(&format!("sweep test.toml --print-scenario {seed}"), 0, &[]);
+    let print = |seed| generated(&folder, "compose.yaml", seed);
     let generated = String::from_iter((0..4).map(print));
     assert!(generated.contains("\"@others\"") && !generated.contains("\"others\""));
 }
@@ -177,9 +182,7 @@ fn id_in_a_stored_file_keeps_its_meaning_beside_a_service_of_that_name() {
         put_scenario(&folder, &["pause = 's1'"], &format!("{ASKS_DB}\n{origin}"));
         assert!(faults(&folder)[0].ends_with(struck), "{origin}");
     }
-    put_scenario(&folder, &[], ASKS_DB);
-    let mark = ["names = \"services\""];
-    folder.expect("sweep test.toml --print-scenario 0", 0, &mark);
+    assert!(generated(&folder, "compose.yaml", 0).contains("names = \"services\""));
 }
 
 fn compose_file_can_have_more_images_than_there_are_letters() {
@@ -194,13 +197,19 @@ fn compose_file_can_have_more_images_than_there_are_letters() {
 
 fn sweep_strikes_each_service_and_cuts_links_that_are_used() {
     let folder = application();
-    put_scenario(&folder, &[], ASKS_DB);
-    let print = |seed| folder.expect(&format!("sweep test.toml --print-scenario {seed}"), 0, &[]);
+    let survives = "['partition', 'clog', 'pause', 'crash', 'reset_streams']";
+    let text =
+        format!("mode = 'system'\noptions = {{ compose = 'compose.yaml', survives = {survives} }}");
+    folder.put("test.toml", &text);
+    let print = |seed| generated(&folder, "test.toml", seed);
     let generated = String::from_iter((0..12).map(print));
     assert_no_ids(&generated);
     let named = words(&generated);
     assert!(named.is_superset(&["api", "api-1", "cache", "db", "worker"].into()));
-    assert!(!named.contains("migrate"), "{generated}");
+    assert!(
+        named.is_disjoint(&["migrate", "clients"].into()),
+        "{generated}"
+    );
     let cuts = |pair: [&str; 2]| {
         let is_cut =
             |line: &&str| line.starts_with("partition") && words(line).is_superset(&pair.into());
