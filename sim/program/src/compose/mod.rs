@@ -10,6 +10,7 @@ mod process;
 mod profiles;
 mod secrets;
 mod service;
+mod sharing;
 mod variables;
 
 use std::path::Path;
@@ -93,10 +94,9 @@ impl Project {
             services,
             inactive,
         };
-        project.add_links()?;
-        project.check_volumes()?;
+        project.join_networks()?;
         project.check_dependencies()?;
-        project.find_shared_mounts();
+        project.share_mounts()?;
         Ok(project)
     }
 

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::date::Date;
 use crate::identity::Identity;
+use crate::suite::options::Test;
 use crate::values::{Capacity, Words};
 
 /// The servers, how clients ask them, and what they guarantee.
@@ -42,10 +43,14 @@ pub(crate) struct Options {
     pub(crate) convergence: Span,
     /// What a power loss keeps for certain: with `posix` only what was synced, or with `ext4` all that this file system keeps.
     pub(crate) file_system: FileSystem,
+    /// Whether the names of nodes resolve to their IPv6 addresses too.
+    pub(crate) enable_ipv6: bool,
     /// What the clocks show at the start, in UTC: a time, or a day, which begins at 23:00.
     pub(crate) date: Date,
     /// A compose file. Its services are the servers, in a class for each image, and `nodes` follows from it.
     pub(crate) compose: String,
+    /// The service of the compose file that runs a test suite, and which of its failures count.
+    pub(crate) test: Test,
     /// The model of `check` for the history that guests write to `$NETSPLIT_HISTORY`. Default: the one that its operations fit.
     pub(crate) history: String,
     /// The classes of servers, by name; required without `compose`. With it, the name of a service describes that service.
@@ -107,6 +112,8 @@ pub(crate) struct Class {
     /// The memory of each of its nodes, such as `4GiB`. Runtimes size their heaps by it, and a process may use that much, or 1GiB if
     /// that is more. Default: the limit in the compose file.
     pub(crate) memory: Capacity,
+    /// What the files of each of its nodes may take, such as `8GiB`. Holes take nothing. Default: 1GiB, and the sizes in the compose file.
+    pub(crate) disk: Capacity,
     /// The signal that asks it to stop.
     pub(crate) stop_signal: Signal,
     /// Whether it may exit with an error although its disk is sound. It is then restarted.
@@ -250,8 +257,10 @@ impl Default for Options {
             recovery: Span::secs(60),
             convergence: Span::secs(10),
             file_system: FileSystem::Posix,
+            enable_ipv6: false,
             date: Date::DEFAULT,
             compose: String::new(),
+            test: Test::default(),
             history: String::new(),
             nodes: BTreeMap::new(),
             setup: Vec::new(),

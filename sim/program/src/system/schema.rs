@@ -32,6 +32,17 @@ fn complete(options: &mut Value) {
     replace(&mut options["consistency_models"], words());
     replace(&mut options["variables"], texts());
     replace(&mut options["client"]["properties"]["files"], texts());
+    options["test"]["properties"]["service"] = json!({ "type": "string" });
+    option_docs::describe_type(
+        &mut options["test"],
+        "Test",
+        include_str!("../suite/options.rs"),
+    );
+    let test = &mut options["test"]["properties"];
+    replace(&mut test["command"], words());
+    for key in ["tolerated", "convicting"] {
+        replace(&mut test[key], list_of(&json!({ "type": "string" })));
+    }
     replace(&mut options["setup"], list_of(&words()));
     replace(&mut options["commands"], table_of(&words()));
     options["commands"]["default"] = json!({});
@@ -55,7 +66,7 @@ fn class() -> Value {
         "additionalProperties": false,
         "properties": {
             "command": words(), "image": text, "tests": text, "is_driver": { "type": "boolean" },
-            "package": text, "memory": text, "init": list_of(&words()), "env": texts, "files": texts,
+            "package": text, "memory": text, "disk": text, "init": list_of(&words()), "env": texts, "files": texts,
             "ready": text, "roles": texts, "events": texts, "starts_after": text, "stop_signal": text, "may_exit": { "type": "boolean" },
             "one_value": texts, "one_own_value": texts, "never_less": texts, "agree": texts,
             "versions": words(), "commands": table_of(&words()), "signals": some_of(&SIGNALS.map(|it| it.0)), "damaged_files": words(),

@@ -11,6 +11,7 @@ use netsplit_testbed::scenario::{Name, ScenarioError};
 use super::scenario::SystemScenario;
 use super::shared::Aim;
 use crate::harness::assertions::EVENT_PREFIX;
+use crate::suite::schedule::Plan;
 
 #[derive(Default)]
 pub(super) struct Survey {
@@ -53,7 +54,12 @@ impl Survey {
 
     fn make(calm: &SystemScenario) -> Survey {
         let (survey, Links(links)) = journal::observe(Links::default(), || {
-            calm.run_for((0, Aim::Test), Measures::Nothing, |shared, run| {
+            // One run of a suite shows all that further ones would.
+            let aim = match calm.system.has_suite() {
+                true => Aim::Suite(Plan::Count(1)),
+                false => Aim::Test,
+            };
+            calm.run_for((0, aim), Measures::Nothing, |shared, run| {
                 let messages = run.tested.properties.occasional();
                 Survey {
                     events: Vec::from_iter(messages.map(|it| format!("{EVENT_PREFIX}{it}").into())),

@@ -6,7 +6,7 @@ use super::kernel_files::{RESIDENT_BYTES, Text};
 pub(super) const FOLDER: &str = "/sys/fs/cgroup";
 /// Its lines in `mounts` and in `mountinfo`.
 pub(super) const MOUNT: &str = "cgroup /sys/fs/cgroup cgroup2 ro 0 0\n";
-pub(super) const MOUNT_INFO: &str = "30 1 0:30 / /sys/fs/cgroup ro - cgroup2 cgroup ro\n";
+pub(super) const MOUNT_INFO: &str = "1000 1 0:1000 / /sys/fs/cgroup ro - cgroup2 cgroup ro\n";
 
 /// The memory of a node without a greater limit.
 const MEMORY_BYTES: u64 = 4 << 30;

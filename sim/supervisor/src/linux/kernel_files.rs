@@ -10,7 +10,6 @@ use super::calls::Contexts;
 use super::cgroup;
 use super::clocks::{MILLISECOND, SECOND};
 use super::lookup::Special;
-use super::net::tables;
 use super::process::Process;
 use super::x86_64::PAGE_SIZE;
 
@@ -19,7 +18,6 @@ pub(super) const RESIDENT_BYTES: u64 = 32 << 20;
 /// The unit of times in `/proc`.
 const TICK: u64 = 10 * MILLISECOND;
 
-const MOUNTS: &str = "/dev/sda / ext4 rw 0 0\nproc /proc proc rw 0 0\n";
 const PROCESSOR: &str = "processor\t: 0\nvendor_id\t: netsplit\nmodel name\t: Simulated processor\ncpu MHz\t\t: 2000.000\n\
     physical id\t: 0\nsiblings\t: 1\ncore id\t\t: 0\ncpu cores\t: 1\nflags\t\t: fpu tsc cx8 cmov mmx fxsr sse sse2 lm\n\n";
 
@@ -31,7 +29,9 @@ const OF_MACHINE: &[(&str, Text)] = &[
     ("proc/loadavg", |it| format!("0.00 0.00 0.00 1/1 {}\n", it.next_id - 1)),
     ("proc/meminfo", memory),
     ("proc/mounts", mounts),
-    ("proc/net/dev", |_| tables::DEVICES.into()),
+    ("proc/net/dev", |it| it.objects.sockets.device_table()),
+    ("proc/net/if_inet6", |it| it.objects.sockets.ipv6_address_table()),
+    ("proc/net/ipv6_route", |it| it.objects.sockets.ipv6_route_table()),
     ("proc/net/route", |it| it.objects.sockets.route_table()),
     ("proc/net/tcp", |it| it.objects.sockets.ip_table(libc::AF_INET, libc::SOCK_STREAM)),
     ("proc/net/tcp6", |it| it.objects.sockets.ip_table(libc::AF_INET6, libc::SOCK_STREAM)),
@@ -45,6 +45,8 @@ const OF_MACHINE: &[(&str, Text)] = &[
     ("proc/sys/kernel/osrelease", |_| "6.1.0\n".into()),
     ("proc/sys/kernel/pid_max", |_| "4194304\n".into()),
     ("proc/sys/net/core/somaxconn", |_| "4096\n".into()),
+    ("proc/sys/net/ipv6/bindv6only", |_| "0\n".into()),
+    ("proc/sys/net/ipv6/conf/all/disable_ipv6", |_| "0\n".into()),
     ("proc/sys/vm/max_map_count", |_| "1048576\n".into()),
     ("proc/sys/vm/overcommit_memory", |_| "1\n".into()),
     ("proc/uptime", |it| format!("{0}.{1:02} {0}.{1:02}\n", it.clocks.now / SECOND, it.clocks.now % SECOND / TICK)),
@@ -55,7 +57,7 @@ const OF_MACHINE: &[(&str, Text)] = &[
 ];
 
 fn mounts(machine: &Machine) -> String {
-    machine.with_cgroup(MOUNTS, cgroup::MOUNT)
+    machine.with_cgroup(&machine.overlay.mounts_text(), cgroup::MOUNT)
 }
 
 fn memory(machine: &Machine) -> String {
@@ -142,9 +144,7 @@ impl Machine {
             "comm" => format!("{name}\n"),
             "cgroup" if self.has_cgroup() => "0::/\n".into(),
             "mounts" => mounts(self),
-            "mountinfo" => {
-                self.with_cgroup("1 1 0:1 / / rw - ext4 /dev/sda rw\n", cgroup::MOUNT_INFO)
-            }
+            "mountinfo" => self.with_cgroup(&self.overlay.mountinfo_text(), cgroup::MOUNT_INFO),
             "stat" => format!(
                 "{id} ({name}) S {parent} {group} {group} 0 -1 0 0 0 0 0 0 0 0 0 20 0 {threads} 0 0 {RESIDENT_BYTES} {pages} {}{}\n",
                 libc::RLIM_INFINITY,

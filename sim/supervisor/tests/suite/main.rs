@@ -23,9 +23,13 @@ mod errors;
 #[cfg(supervised)]
 mod files;
 #[cfg(supervised)]
+mod ipv6;
+#[cfg(supervised)]
 mod mapping;
 #[cfg(supervised)]
 mod mounts;
+#[cfg(supervised)]
+mod namespace;
 #[cfg(supervised)]
 mod network;
 #[cfg(supervised)]
@@ -34,6 +38,8 @@ mod script;
 mod sdk;
 #[cfg(supervised)]
 mod services;
+#[cfg(supervised)]
+mod sharing;
 #[cfg(supervised)]
 mod simulation;
 #[cfg(supervised)]

@@ -1,5 +1,7 @@
 //! The calls that make, bind and connect sockets. No socket of the kernel is involved: [`net`](crate::linux::net) has their state.
 
+mod control;
+mod ip_options;
 mod messages;
 mod options;
 
@@ -142,7 +144,9 @@ impl Machine {
                     Entry::Real(real) if real.is_own => real,
                     _ => return fail(Errno::ENOENT),
                 };
-                let inode = self.overlay.0.ledger().note(real.metadata.ino()).inode;
+                let inode = self.overlay.note(&found.path, real.metadata.ino()).inode;
+                self.overlay
+                    .use_endpoint((&found.path, inode), "Unix socket", false);
                 Ok(Address::Unix(name, inode))
             }
             address => Ok(address.as_destination()),
@@ -167,6 +171,8 @@ impl Machine {
                 let inode = self
                     .overlay
                     .create(path, &empty, mode, self.clocks.wall())?;
+                self.overlay
+                    .use_endpoint((path, inode), "Unix socket", true);
                 Address::Unix(name, inode)
             }
             address => address,
