@@ -32,7 +32,7 @@ impl Machine {
         peers.as_mut().map(|peers| work(peers, sharer.number))
     }
 
-    pub(super) fn post(&self, notice: &Notice) {
+    pub(super) fn post_notice(&self, notice: &Notice) {
         self.with_peers(|peers, number| peers.post(Some(number), notice));
     }
 
@@ -131,7 +131,7 @@ impl Machine {
     /// Wakes those threads of other nodes that may wait for this word of memory.
     pub(super) fn wake_neighbours(&self, address: u64) {
         if self.neighbours.share_memory {
-            self.post(&Notice::Futex(address % PAGE_SIZE));
+            self.post_notice(&Notice::Futex(address % PAGE_SIZE));
         }
     }
 

@@ -167,7 +167,7 @@ impl Machine {
             for path in self.overlay.paths_of_shared(&place.path) {
                 self.tell_watchers(&path, event, cookie);
             }
-            self.post(&Notice::Event(place.path.into_owned(), event, cookie));
+            self.post_notice(&Notice::Event(place.path.into_owned(), event, cookie));
         }
     }
 
