@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use netsplit_histories::InputLimit;
 use netsplit_testbed::Source;
-use netsplit_testbed::generate::{Overrides, ScenarioGenerator, survivable};
+use netsplit_testbed::generate::{Overrides, Pace, ScenarioGenerator, survivable};
 use netsplit_testbed::scenario::document::{Document, merge};
 use netsplit_testbed::scenario::{ModeInfo, ScenarioError, Setup};
 use netsplit_workloads::calls::Choice;
@@ -52,7 +52,11 @@ pub(super) fn generator(
     // A test with its own clients measures the pace itself.
     if systems.drivers.is_none() {
         let accepts_padding = opaque::accepts_padding(&original);
-        let mut pace = crate::pace::of(systems, setup);
+        // Only our own clients show a pace.
+        let mut pace = match original.system.has_suite() && options.is_autonomous() {
+            true => Pace::default(),
+            false => crate::pace::of(systems, setup),
+        };
         pace.takes_any_value = accepts_padding || original.has_padding();
         generator = generator.paced(&pace).sharing_starts();
         if accepts_padding {

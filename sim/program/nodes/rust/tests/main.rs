@@ -17,6 +17,7 @@ mod scenario;
 mod service_names;
 mod stopped;
 mod storage;
+mod suites;
 mod supervision;
 mod sweeps;
 mod systems;
@@ -76,6 +77,7 @@ fn main() -> ExitCode {
         service_names::all,
         stopped::all,
         storage::all,
+        suites::all,
         supervision::all,
         sweeps::all,
         systems::all,
