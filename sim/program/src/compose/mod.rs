@@ -94,7 +94,7 @@ impl Project {
             services,
             inactive,
         };
-        project.add_links()?;
+        project.join_networks()?;
         project.check_dependencies()?;
         project.share_mounts()?;
         Ok(project)

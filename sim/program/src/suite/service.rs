@@ -109,11 +109,15 @@ fn one_off(service: &Service, suffix: &str, others: &[Service]) -> Service {
     while others.iter().any(|other| other.name == name) {
         name = format!("{name}-{suffix}");
     }
+    let mut networking = service.networking.clone();
+    for attachment in &mut networking.attachments {
+        (attachment.aliases, attachment.fixed_addresses) = Default::default();
+    }
     Service {
         names: vec![name.clone()],
         name,
         hostname: None,
-        address: None,
+        networking,
         ..service.clone()
     }
 }

@@ -15,6 +15,7 @@ use super::completion::{self, Composed};
 use super::installation::Installation;
 use super::options::{Class, Options};
 use super::service_names::is_asked;
+use super::topology::Topology;
 use crate::clients::driver::Drivers;
 use crate::clients::table::{Chosen, Table};
 use crate::container::service::Service;
@@ -33,6 +34,7 @@ pub(crate) struct Description {
     pub(super) source: Source,
     /// They have their first addresses.
     pub(crate) nodes: Nodes,
+    pub(super) topology: Arc<Topology>,
     /// The compose file, and the service of each node that comes from it.
     pub(super) composed: Option<Composed>,
     pub(crate) services: BTreeMap<NodeId, Service>,
@@ -108,7 +110,8 @@ impl Description {
             .as_ref()
             .map(Composed::services)
             .unwrap_or_default();
-        let nodes = super::network::nodes(setup, &vocabulary, composed.as_ref(), &services)?;
+        let (nodes, topology) =
+            super::network::nodes(setup, &vocabulary, composed.as_ref(), &services)?;
         let (asked, is_driven) = (asked_servers(source, &options, &nodes)?, drivers.is_some());
         let table = Table {
             source,
@@ -131,6 +134,7 @@ impl Description {
             services,
             source: source.clone(),
             nodes,
+            topology,
             servers: BTreeMap::new(),
             asked,
             commands: Vec::new(),

@@ -5,7 +5,7 @@
 //! | `options`, `vocabulary`, `description`, `installation` | what a scenario says, and its checks |
 //! | `base`, `completion` | the key `extends`; the keys that a compose file, an image or test commands imply |
 //! | `inputs` | the variables and mounted files on which a run depends |
-//! | `network`, `service_names` | the addresses and names of nodes |
+//! | `topology`, `network`, `name_service`, `service_names` | the networks of nodes, who gets what they send, and their names |
 //! | `workload` | the workload and its checkers |
 //! | `evidence`, `trial`, `setup`, `calm` | whether the requests do what their names say, and the system starts and is set up in time |
 //! | `claims` | the evidence for servers, checks on logs and test commands |
@@ -25,6 +25,7 @@ mod evidence;
 mod inputs;
 pub(crate) mod installation;
 pub(crate) mod mode;
+mod name_service;
 mod network;
 mod opaque;
 pub(crate) mod options;
@@ -37,6 +38,7 @@ mod suite;
 mod suite_trials;
 mod survey;
 mod sweep;
+mod topology;
 mod trial;
 mod vocabulary;
 mod workload;
