@@ -5,6 +5,7 @@
 //! one it reads the [`Notice`]s that others have left for it.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::io;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
@@ -59,7 +60,9 @@ pub(super) struct Peers {
     /// The driver that has changed each of the others, if one has.
     authors: BTreeMap<u64, usize>,
     /// The guest whose kernel writes to the disk unasked.
-    pub(super) flusher: Option<usize>,
+    flusher: Option<usize>,
+    /// Whether something may be left for that to write.
+    is_dirty: bool,
     /// The time of the present step.
     pub(super) wall_ns: u64,
     /// When the entries have last changed in the folders that the storage begins with.
@@ -113,8 +116,30 @@ impl Peers {
         }
     }
 
+    /// Lets a guest do the write-back, if there is work and no other does it. Returns whether that is new.
+    pub(super) fn takes_write_back(&mut self, number: usize) -> bool {
+        let takes = self.is_dirty && self.flusher.is_none();
+        self.flusher = self.flusher.or(takes.then_some(number));
+        takes
+    }
+
+    /// Lets a guest do a round of write-back, unless another does these. `round` and this return whether something is left.
+    pub(super) fn write_back(
+        &mut self,
+        number: usize,
+        round: impl FnOnce() -> io::Result<bool>,
+    ) -> io::Result<bool> {
+        if self.flusher.is_some_and(|flusher| flusher != number) {
+            return Ok(false);
+        }
+        self.is_dirty = round()?;
+        self.flusher = self.is_dirty.then_some(number);
+        Ok(self.is_dirty)
+    }
+
     /// Notes that a node has changed these inodes at a path. Returns whether no power loss may undo that.
     pub(super) fn note_change(&mut self, sharer: Sharer, path: &Path, inodes: &[u64]) -> bool {
+        self.is_dirty = true;
         // Python writes its cache beside each module that it imports, and nobody relies on that.
         if path.iter().any(|name| name == "__pycache__") {
             return true;

@@ -147,11 +147,52 @@ fn mounts_have_their_devices_and_sizes_and_secrets_their_texts() {
     assert!(!printed.contains("a b c"), "{printed}");
 }
 
+fn wrong_mount_is_refused_with_what_would_be_right() {
+    for (key, help) in [
+        ("secrets: [outer]", "`outer` is external"),
+        (
+            "configs: [absent]",
+            "give `absent` a `file`, an `environment` or a `content`",
+        ),
+        (
+            "configs: [{source: text, mode: rw}]",
+            "write a `mode` such as 0440",
+        ),
+        ("volumes_from: [b]", "`b` is no service"),
+        ("shm_size: much", "write a size"),
+        (
+            "volumes: [{type: npipe, target: /t}]",
+            "write bind, volume or tmpfs",
+        ),
+        (
+            "volumes: [{type: volume, target: /t, read_only: perhaps}]",
+            "write true or false",
+        ),
+        (
+            "volumes: [{type: volume, target: /t, volume: {subpath: ../up}}]",
+            "without `..`",
+        ),
+        (
+            "volumes: [{type: bind, source: absent, target: /t, bind: {create_host_path: false}}]",
+            "allow `create_host_path`",
+        ),
+    ] {
+        let declared = "secrets: {outer: {external: true}}\nconfigs: {text: {content: x}}";
+        let text = format!("services:\n  a:\n    image: x\n    {key}\n{declared}");
+        Folder::with_file("compose.yaml", &text).expect(
+            "run compose.yaml",
+            3,
+            &["compose.yaml:4", help],
+        );
+    }
+}
+
 pub(crate) fn all() -> Vec<Trial> {
     crate::trials![
         services_see_each_others_files_and_the_users_stay_as_they_are,
         lock_keeps_replicas_apart_and_a_sweep_agrees_with_a_replay,
         power_loss_of_one_sharer_convicts_another_that_does_not_sync,
         mounts_have_their_devices_and_sizes_and_secrets_their_texts,
+        wrong_mount_is_refused_with_what_would_be_right,
     ]
 }

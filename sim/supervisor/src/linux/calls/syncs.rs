@@ -15,6 +15,7 @@ use crate::linux::disk::{Disk, Scope, WHOLE, WRITE_BACK_INTERVAL};
 use crate::linux::failure::{Result, fail};
 use crate::linux::objects::{Device, Kind, ObjectId, Objects};
 use crate::linux::overlay::OpenFile;
+use crate::linux::peers::Peers;
 use crate::linux::process::{Reason, all_threads};
 use crate::linux::view::View;
 use crate::linux::x86_64::PAGE_SIZE;
@@ -186,33 +187,13 @@ impl Machine {
         let (Some(disk), Some(peers)) = (&mut ledger.disk, &mut ledger.mounts.peers) else {
             return Ok(false);
         };
-        if peers.flusher.is_some_and(|number| number != sharer.number) {
-            return Ok(false);
-        }
-        let has_more = disk.write_back(has_run)?;
-        peers.flusher = has_more.then_some(sharer.number);
-        Ok(has_more)
-    }
-
-    /// Whether the shared storage has changes for which no guest plans a write-back. This one then does.
-    fn takes_over_write_back(&self) -> bool {
-        let is_free = self.with_peers(|peers, _| peers.flusher.is_none());
-        let is_dirty = || {
-            let storage = self.overlay.0.shared_storage();
-            storage
-                .is_some_and(|storage| storage.ledger().disk.as_ref().is_some_and(Disk::is_dirty))
-        };
-        is_free == Some(true)
-            && is_dirty()
-            && self
-                .with_peers(|peers, number| peers.flusher = Some(number))
-                .is_some()
+        Ok(peers.write_back(sharer.number, || disk.write_back(has_run))?)
     }
 
     /// Does a round of write-back if one is due, and plans the next one if the guest may have left something to write.
     pub(in crate::linux) fn write_back(&mut self) -> Result<()> {
         let (now, has_run) = (self.clocks.now, self.flusher.stops != self.stops);
-        let has_work = self.takes_over_write_back() || has_run;
+        let has_work = self.with_peers(Peers::takes_write_back) == Some(true) || has_run;
         if self.flusher.next > now && (self.flusher.next < NEVER || !has_work) {
             return Ok(());
         }

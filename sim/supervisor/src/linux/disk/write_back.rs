@@ -39,13 +39,6 @@ impl Disk {
         Ok(self.names_age > 0 || self.inodes.values().any(|it| it.age.is_some()))
     }
 
-    /// Whether a round would find something to write, now or later.
-    pub(crate) fn is_dirty(&self) -> bool {
-        let [committed, all] = self.journal.ends();
-        let mut inodes = self.inodes.values();
-        all > committed || inodes.any(|inode| inode.age.is_some())
-    }
-
     fn write_unasked(&mut self, inodes: &[u64], names: u64) -> io::Result<()> {
         let id = self.begin_writing(inodes, &WHOLE, names)?;
         self.accesses.push(DiskAccess::WriteBack(id));
