@@ -86,7 +86,10 @@ pub(crate) fn make_suite(
             "`{name}` is the only service, so faults have nothing to strike"
         ));
     }
+    // An entrypoint without a command is the whole command line of the service.
+    let is_whole = command.is_some() && own.command.is_none();
     let suite = Service {
+        entrypoint: (own.entrypoint.clone()).map(|words| if is_whole { Vec::new() } else { words }),
         command: command.or(own.command.clone()),
         restart: Restart::Never,
         health: Some(Vec::new()),
