@@ -6,27 +6,27 @@ use crate::folder::Folder;
 use crate::images::{CLIENTS, built};
 
 const HOOKED: &str = "services:
-  store:
+  db:
     image: store:1
     post_start:
       - command: sleep 2
       - {command: sh -c 'echo hooked $$(id -u) $$PWD $$FROM', user: '0', working_dir: /etc, environment: [FROM=hook]}
     pre_stop: [{command: sh -c 'server ask localhost PUT /last 1 && echo leaving'}]
-  later: {image: store:1, command: sh -c 'echo later; exec server serve', depends_on: [store]}
+  later: {image: store:1, command: sh -c 'echo later; exec server serve', depends_on: [db]}
 ";
 
-/// The trace of a run of `compose.yaml` with this fault of `store`.
+/// The trace of a run of `compose.yaml` with this fault of `db`.
 fn trace(folder: &Folder, fault: &str) -> String {
     let faults = format!("fault = [{{ at = '300ms', for = '100ms', {fault} }}]");
     let clients = CLIENTS.replace(
         "guarantees = \"linearizable\"",
-        "guarantees = 'linearizable'\nclient.asks = 'store'",
+        "guarantees = 'linearizable'\nclient.asks = 'db'",
     );
     folder.put(
         "test.toml",
         &format!("{faults}\n{clients}compose = 'compose.yaml'\n"),
     );
-    folder.expect("replay test.toml --trace --check-determinism", 0, &[]);
+    folder.expect("run test.toml --check-determinism", 0, &[]);
     folder.expect("replay test.toml --trace", 0, &[])
 }
 
@@ -35,49 +35,46 @@ fn hooks_run_when_compose_would_run_them() {
     let counts = |trace: &str| {
         ["log: hooked 0 /etc hook", "log: leaving"].map(|text| trace.matches(text).count())
     };
-    let crashed = trace(folder.put("compose.yaml", HOOKED), "crash = 'store'");
+    let crashed = trace(folder.put("compose.yaml", HOOKED), "crash = 'db'");
     assert_eq!(counts(&crashed), [2, 0], "{crashed}");
     let places = ["log: hooked", "log: later"].map(|text| crashed.find(text));
     assert!(places.is_sorted(), "{crashed}");
-    folder.put(
-        "compose.override.yaml",
-        "services: {store: {restart: always}}",
-    );
-    assert_eq!(counts(&trace(&folder, "crash = 'store'")), [1, 0]);
-    assert_eq!(counts(&trace(&folder, "stop = 'store'")), [2, 1]);
+    folder.put("compose.override.yaml", "services: {db: {restart: always}}");
+    assert_eq!(counts(&trace(&folder, "crash = 'db'")), [1, 0]);
+    assert_eq!(counts(&trace(&folder, "stop = 'db'")), [2, 1]);
 }
 
 fn start_that_fails_by_a_hook_or_for_a_device_convicts_nobody() {
     let folder = built();
-    for (keys, code, expected) in [
+    for (keys, expected) in [
         (
             "post_start: [{command: server exit 4}]",
-            2,
             "the `post_start` hook `server exit 4` exited with code 4",
         ),
         (
             "post_start: [{command: absent}]",
-            2,
             "the `post_start` hook `absent` cannot run",
         ),
         (
             "devices: [/dev/fuse], command: server exit 4",
-            2,
             "`devices` is not simulated",
         ),
-        ("command: server exit 4", 1, "keeps_running"),
+        (
+            "pre_start: [{command: server exit 4}]",
+            "store-pre_start-0 exited with code 4",
+        ),
     ] {
         let compose = format!("services:\n  store: {{image: 'store:1', {keys}}}\n");
         folder.put("compose.yaml", &compose);
         folder.put("test.toml", &format!("{CLIENTS}compose = 'compose.yaml'\n"));
-        folder.expect("run test.toml", code, &[expected]);
+        folder.expect("run test.toml", 2, &[expected]);
     }
 }
 
 fn flags_of_compose_choose_the_project_and_stay_with_its_results() {
     let folder = built();
-    let tester = "services:\n  tester: {image: '../images/store.tar', profiles: [test], command: sleep 1d, \
-        volumes: ['./tests:/opt/antithesis/test/v1/main'], environment: [CODE]}";
+    let tester = "services:\n  tester: {image: '../images/store.tar', profiles: [test], command: [sh, /setup], \
+        volumes: ['./tests:/opt/antithesis/test/v1/main', './setup:/setup'], environment: [CODE]}";
     folder
         .put(
             "app/compose.yaml",
@@ -88,6 +85,10 @@ fn flags_of_compose_choose_the_project_and_stay_with_its_results() {
             "services: {store: {image: absent}}",
         )
         .put("app/tests/eventually_a", "#!/bin/sh\nexit $CODE")
+        .put(
+            "app/setup",
+            r#"echo '{"antithesis_setup": 1}' > $ANTITHESIS_SDK_LOCAL_OUTPUT; sleep 1d"#,
+        )
         .put("ci/test.yaml", tester)
         .put("ci/test.env", "CODE=7");
     folder.expect(
@@ -96,11 +97,7 @@ fn flags_of_compose_choose_the_project_and_stay_with_its_results() {
         &["compose.override.yaml:1", "`absent` is missing"],
     );
     let flags = "-f app/compose.yaml -f ci/test.yaml --profile test --env-file ci/test.env";
-    folder.expect(
-        &format!("run {flags}"),
-        1,
-        &["exited with code 7", "../ci/test.yaml"],
-    );
+    folder.expect(&format!("run {flags}"), 1, &["exited with code 7"]);
     folder.expect(
         &format!("sweep {flags} --seeds 0..1 --json found.jsonl"),
         1,
