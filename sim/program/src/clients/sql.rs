@@ -259,8 +259,7 @@ impl<D: Dialect> Client for Sql<D> {
             return self.go_on(io);
         }
         (self.phase, self.dialect) = (Phase::Login, D::default());
-        self.tcp.send(D::greeting(&self.login), io);
-        io.effects.sent = Some("log in".to_owned());
+        self.send_login(D::greeting(&self.login), io);
     }
 
     fn on_input(&mut self, input: Input, io: &mut Io<'_>) {
@@ -288,9 +287,15 @@ impl<D: Dialect> Client for Sql<D> {
 }
 
 impl<D: Dialect> Sql<D> {
+    /// A report does not quote these bytes, which may hold the password.
+    fn send_login(&mut self, bytes: Vec<u8>, io: &mut Io<'_>) {
+        self.tcp.send(bytes, io);
+        io.effects.sent = Some("log in".to_owned());
+    }
+
     fn enter(&mut self, entry: Entry, io: &mut Io<'_>) {
         let (why, hint) = match entry {
-            Entry::Send(bytes) => return self.tcp.send(bytes, io),
+            Entry::Send(bytes) => return self.send_login(bytes, io),
             Entry::Done => return self.go_on(io),
             Entry::Refused(why) => (why, ""),
             Entry::Denied(why) => (

@@ -17,6 +17,17 @@ use super::x86_64::{PAGE_SIZE, PUSH_FLAGS, Registers, SYSCALL, Vectors};
 pub(crate) const LONG_ROUND: usize = 20_000;
 pub(crate) const SHORT_ROUND: usize = 48;
 
+/// Whether code begins with `int3`, or with `rdrand` or `rdseed` behind their prefixes. Their trap would pass for that of a single step.
+fn may_trap(code: &[u8]) -> bool {
+    let mut rest = code
+        .iter()
+        .skip_while(|byte| matches!(byte, 0x66 | 0x40..=0x4f));
+    matches!(
+        [rest.next(), rest.next(), rest.next()],
+        [Some(0xcc), ..] | [Some(0x0f), Some(0xc7), Some(0xf0..)]
+    )
+}
+
 impl Tracee {
     /// The length of a round after which the process is back in its state, if that has at most so many instructions. The process then
     /// stands at one certain place of that round, wherever it was.
@@ -66,8 +77,11 @@ impl Tracee {
     fn run_instruction(&self) -> Result<bool> {
         // A single step over one of these leaves its trap behind: as a pending SIGTRAP after a call that the filter has refused, or as
         // a flag on the stack. The guest would die of it later.
-        let code = self.read(self.registers()?.instruction_pointer(), SYSCALL.len());
-        if code.is_ok_and(|code| code == SYSCALL || code[0] == PUSH_FLAGS) {
+        let place = self.registers()?.instruction_pointer();
+        let code = (self.read(place, 5)).or_else(|_| self.read(place, SYSCALL.len()));
+        if code.is_ok_and(|code| {
+            code.starts_with(&SYSCALL) || code[0] == PUSH_FLAGS || may_trap(&code)
+        }) {
             return Ok(false);
         }
         loop {
@@ -87,6 +101,8 @@ impl Tracee {
         }
         self.set_registers(&registers)?;
         let pages = (pages.iter()).filter_map(|page| self.read(*page, PAGE_SIZE as usize).ok());
-        Ok(pages.fold(digest, |digest, bytes| digest.bytes(&bytes)).value())
+        Ok(pages
+            .fold(digest, |digest, bytes| digest.bytes(&bytes))
+            .value())
     }
 }

@@ -245,10 +245,7 @@ impl Machine {
         };
         machine.neighbours.exist = directory.sharing().is_some();
         machine.lead_to(executable);
-        machine.open_stdio()?;
-        if start.has_terminal {
-            machine.attach_console();
-        }
+        machine.open_stdio(start.has_terminal)?;
         machine.enter(invocation)?;
         Ok(machine)
     }
@@ -348,7 +345,7 @@ impl Machine {
         self.with_peers(|peers, number| peers.leave(number));
     }
 
-    fn open_stdio(&mut self) -> Result<()> {
+    fn open_stdio(&mut self, is_terminal: bool) -> Result<()> {
         let stdin = Kind::Stream {
             incoming: Some(self.objects.add_pipe()),
             outgoing: None,
@@ -357,6 +354,9 @@ impl Machine {
         for index in 0..2 {
             self.outputs[index].open()?;
             self.open(Kind::Output(index), libc::O_WRONLY)?;
+        }
+        if is_terminal {
+            self.attach_console();
         }
         Ok(())
     }

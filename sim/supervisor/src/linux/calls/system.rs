@@ -88,6 +88,7 @@ impl Machine {
                 self.process_mut().orphan_signal = argument as i32;
                 DONE
             }
+            libc::PR_GET_PDEATHSIG => self.tell_int(argument, self.process().orphan_signal as u32),
             libc::PR_GET_DUMPABLE => value(1),
             libc::PR_SET_VMA
             | libc::PR_SET_KEEPCAPS

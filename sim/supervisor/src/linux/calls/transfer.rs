@@ -88,6 +88,16 @@ pub(super) fn total(buffers: &Buffers) -> usize {
         .min(LONGEST_TRANSFER) as usize
 }
 
+fn read_text(bytes: &[u8], position: &mut usize, most: usize, manner: Manner) -> Vec<u8> {
+    let start = manner.offset.map_or(*position, |offset| offset as usize);
+    let rest = bytes.get(start..).unwrap_or_default();
+    let part = rest[..rest.len().min(most)].to_vec();
+    if manner.offset.is_none() {
+        *position += part.len();
+    }
+    part
+}
+
 impl Machine {
     /// Reads an array of `iovec`.
     pub(super) fn buffers(&self, address: u64, count: u64) -> Result<Vec<[u64; 2]>> {
@@ -251,16 +261,7 @@ impl Machine {
                 }
                 Some(bytes)
             }
-            Kind::Text { bytes, position } => {
-                let rest = bytes
-                    .get(manner.offset.map_or(*position, |offset| offset as usize)..)
-                    .unwrap_or_default();
-                let part = rest[..rest.len().min(most)].to_vec();
-                if manner.offset.is_none() {
-                    *position += part.len();
-                }
-                Some(part)
-            }
+            Kind::Text { bytes, position } => Some(read_text(bytes, position, most, manner)),
             Kind::Folder { .. } => return fail(Errno::EISDIR),
             Kind::Stream { .. } | Kind::Socket(_) | Kind::Output(_) | Kind::Epoll(_) => {
                 return fail(Errno::EINVAL);
