@@ -15,7 +15,7 @@ use netsplit_testbed::world::runtime::Backend;
 use crate::date::Date;
 use crate::maelstrom::checks::OPERATIONS_SUCCEED;
 use crate::maelstrom::invariants::{ANSWERS_INIT, KEEPS_RUNNING, NO_ENDLESS_LOOP};
-use crate::system::mode::COMMANDS_SUCCEED;
+use crate::system::mode::{COMMANDS_SUCCEED, TESTS_PASS};
 use crate::text::{joined, printable};
 
 /// The latency that takes the place of none. Steps take no time, so without it no two requests would overlap, and a node that
@@ -182,7 +182,9 @@ impl Reports {
             run.acquit(&excuse);
         }
         let mut causes = String::new();
-        if !self.unsupported_calls.is_empty() {
+        // A test that fails has passed without faults, with the same calls.
+        let is_of_test = run.violations.iter().any(|it| it.broken == TESTS_PASS);
+        if !self.unsupported_calls.is_empty() && !is_of_test {
             let calls = joined(&self.unsupported_calls, ", ");
             causes += &format!(
                 "\n  the program made system calls that are not simulated, and failed: {calls}"

@@ -55,6 +55,18 @@ impl Case {
         String::from_iter(shown.map(|line| format!("\n    {}", printable(line, LINE_WIDTH))))
     }
 
+    /// The line of its message that says the most, and the others as [`quoted`](Self::quoted) has them.
+    pub(crate) fn headline(&self) -> (String, String) {
+        let quoted = self.quoted();
+        let mut lines = Vec::from_iter(quoted.lines().skip(1));
+        let line = match self.is_whole {
+            true => lines.pop(),
+            false => (!lines.is_empty()).then(|| lines.remove(0)),
+        };
+        let others = lines.iter().map(|line| format!("\n{line}"));
+        (line.unwrap_or_default().trim().to_owned(), others.collect())
+    }
+
     /// How a sentence names it.
     pub(crate) fn subject(&self) -> String {
         match self.is_whole {

@@ -139,6 +139,21 @@ fn window(case: &Case, run: &Finished, rehearsal: &Rehearsal) -> Window {
     }
 }
 
+/// When a test has begun and ended. If its report does not tell, that is the whole run of the suite.
+pub(crate) fn period(case: &Case, run: &Finished, rehearsal: &Rehearsal) -> [Time; 2] {
+    let Window {
+        earliest_end: end,
+        is_exact,
+        ..
+    } = window(case, run, rehearsal);
+    let start = Time::from_nanos(end.as_nanos().saturating_sub(case.took.as_nanos()));
+    if is_exact {
+        [start, end]
+    } else {
+        [run.started, run.ended]
+    }
+}
+
 impl Policy {
     /// The error has the key of a wrong pattern, and what would be right.
     pub(crate) fn new(options: &Test) -> Result<Policy, (&'static str, String)> {

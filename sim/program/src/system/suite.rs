@@ -16,8 +16,7 @@ use crate::output::trace_note;
 use crate::suite::rehearsal::Rehearsal;
 use crate::suite::report::{Case, Finished};
 use crate::suite::schedule::{Plan, Schedule};
-use crate::suite::verdict::{Verdict, first_failure};
-use crate::text::printable;
+use crate::suite::verdict::{Verdict, first_failure, period};
 
 /// So many interrupted runs of a suite are repeated without faults, to explain a failure.
 const MOST_INTERRUPTIONS: usize = 6;
@@ -118,18 +117,9 @@ impl Run {
             match self.judge_failure(case, &finished, &rehearsal) {
                 Ok(evidence) => counted = Some((case, evidence)),
                 Err(why) => {
-                    let line = case
-                        .failure
-                        .iter()
-                        .flat_map(|message| message.lines())
-                        .next();
-                    let line = line
-                        .filter(|_| !case.is_whole)
-                        .map(|line| format!(": {}", printable(line, 200)));
+                    let (subject, line) = (case.subject(), case.headline().0);
                     trace_note(format_args!(
-                        "{} fails, which does not count since {why}{}",
-                        case.subject(),
-                        line.unwrap_or_default()
+                        "{subject} fails, which does not count since {why}: {line}"
                     ));
                 }
             }
@@ -147,6 +137,7 @@ impl Run {
                 }
                 (_, None) => {}
                 (None, Some(_)) => assertions.note(&case.name, PropertyKind::Test, Some(true)),
+                (Some(_), Some(_)) if counted.is_some() => {}
                 (Some(_), Some(_)) => assertions.properties.note_tolerated(&case.name),
             }
         }
@@ -204,11 +195,13 @@ impl Run {
             self.compare_with_interrupted(case, run, rehearsal)?;
         }
         let company = if run.had_company {
-            ", while the suite runs twice at once"
+            ", beside a second run of the suite"
         } else {
             ""
         };
-        Ok(counterexample!(FailedTest, [], "{subject} {what}{company}:").quoting(&case.quoted()))
+        let ([from, to], (line, others)) = (period(case, run, rehearsal), case.headline());
+        let evidence = counterexample!(FailedTest, [], "{subject} {what}: {line}");
+        Ok(evidence.quoting(&format!("{others}\n  it ran from {from} to {to}{company}")))
     }
 
     /// Acquits the system if the test also fails in as many runs of the suite without faults.

@@ -128,10 +128,14 @@ fn original(lines: &[String]) -> Result<Source, ScenarioError> {
     };
     if !changes.is_empty() {
         let mut document = Document::read(&source)?;
-        merge(
-            &mut document.0,
-            Table::from_iter([("options".to_owned(), changes.into())]),
-        );
+        // A compose file has no table of its own in which to accept a gap.
+        let expect = changes
+            .remove("expect")
+            .map(|keys| ("expect".to_owned(), keys));
+        let tables = [("options".to_owned(), changes.into())]
+            .into_iter()
+            .chain(expect);
+        merge(&mut document.0, Table::from_iter(tables));
         source.text = document.write("");
     }
     Ok(source)

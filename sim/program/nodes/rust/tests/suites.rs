@@ -141,6 +141,11 @@ fn suite_that_fails_without_faults_convicts_nobody() {
         2,
         &["The test `broken` fails without faults, and is left out"],
     );
+    partly("").expect(
+        r#"sweep compose.yaml --seeds 0..1 --option expect.untested=["tests_pass"]"#,
+        0,
+        &[],
+    );
     partly("[expect]\nuntested = ['test: broken']").expect(RUN, 0, &[]);
     application("", "wears_out", "", "").expect(
         "run test.toml --seeds 0..4",

@@ -80,7 +80,7 @@ impl Property {
             _ if self.failed > 0 && self.kind.is_safety() => "FAIL",
             (_, Some(_)) => "UNMET",
             (PropertyKind::Command, _) if self.held == 0 => "not run",
-            (PropertyKind::Test, _) if self.held == 0 => "left out",
+            (PropertyKind::Test, _) if self.held == 0 => "UNMET",
             _ => "pass",
         }
     }
