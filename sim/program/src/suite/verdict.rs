@@ -20,6 +20,7 @@ static UNAVAILABLE: LazyLock<Regex> = LazyLock::new(|| {
         r"|\bE(CONNREFUSED|CONNRESET|CONNABORTED|TIMEDOUT|PIPE|HOSTUNREACH|NETUNREACH|NOTFOUND|AI_AGAIN)\b",
         r"|broken ?pipe|no route to host|(host|network) is unreachable|socket hang up|fetch failed|error sending request",
         r"|no such host|name or service not known|name resolution|could not translate host|UnknownHost|gaierror|bad address|server misbehaving",
+        r"|name does not resolve|failed to lookup address|dns error|host not found",
         r"|(read|write|socket|pool)\W?time(d )?out|i/o timeout|Client\.Timeout|TimeoutError: timed out|urlopen error",
         r"|Remote(Disconnected|ProtocolError)|IncompleteRead|unexpected EOF|: EOF\b|server (closed|has gone away|disconnected)|lost connection",
         r"|Internal ?Server ?Error|Bad ?Gateway|Service ?Unavailable|Gateway ?Time-?out|Too Many Requests|(code ?= ?|StatusCode\.|\d+ )UNAVAILABLE",

@@ -91,11 +91,10 @@ impl Run {
     ///
     /// Programs such as nginx exit if a name is unknown when they start. Compose starts containers at about the same time, whereas here a
     /// start takes no time, and a fault restarts them in any order. So a service that is not ready yet finds all, and all find one that
-    /// has yet to start.
+    /// has yet to start, unless that is the test suite, whose second node may never do so.
     fn is_found(&self, asker: NodeId, node: NodeId) -> bool {
-        self.guests.running.contains(&node)
-            || self.unready.contains(&asker)
-            || !self.guests.starts.contains_key(&node)
+        let is_spared = self.unready.contains(&asker) || !self.guests.starts.contains_key(&node);
+        self.guests.running.contains(&node) || is_spared && !self.system.services[&node].is_suite
     }
 
     /// What a service resolves of these other services. A name has the addresses in the first of its networks that knows the name.

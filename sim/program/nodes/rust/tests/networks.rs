@@ -160,6 +160,35 @@ fn service_that_starts_resolves_one_that_is_down() {
     assert_eq!(answers.count(), 2, "{results:#?}");
 }
 
+fn server_with_a_new_address_stays_in_its_subnets() {
+    let folder = project(
+        &[
+            (
+                "db",
+                "networks: {default: {ipv4_address: 172.20.0.3}}",
+                LISTEN,
+            ),
+            (
+                "looker",
+                "",
+                "listen=[::]:80 repeat sleep=100 resolve=db connect=db:80",
+            ),
+        ],
+        "networks: {default: {enable_ipv6: true, ipam: {config: [subnet: 172.20.0.0/29, subnet: 'fd00:20::/120']}}}",
+    );
+    let results = results(&folder, "{ at = '1s', for = '500ms', new_address = 'db' }");
+    let addresses = [
+        "[fd00:20::2 172.20.0.3]",
+        "[NotFound]",
+        "[fd00:20::4 172.20.0.4]",
+    ];
+    assert_eq!(course(&results, "looker resolve=db"), addresses);
+    assert_eq!(
+        course(&results, "looker connect=db:80").last(),
+        Some(&"[db]".to_owned())
+    );
+}
+
 fn services_with_one_address_share_ports_and_outlast_partitions() {
     let folder = project(
         &[
@@ -324,6 +353,7 @@ pub(crate) fn all() -> Vec<Trial> {
         service_reaches_and_resolves_only_within_its_networks,
         replicas_resolve_in_any_order_and_only_while_they_run,
         service_that_starts_resolves_one_that_is_down,
+        server_with_a_new_address_stays_in_its_subnets,
         services_with_one_address_share_ports_and_outlast_partitions,
         bridge_has_only_links_and_none_only_loopback,
         multicast_and_broadcast_stay_in_their_network_and_meet_partitions,
