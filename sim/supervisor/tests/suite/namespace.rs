@@ -30,7 +30,7 @@ fn compare(sockets: &str, script: &str) {
 fn interfaces_have_both_families() {
     compare(
         "",
-        "addresses; lines /proc/net/route; lines /proc/sys/net/ipv6/bindv6only",
+        "addresses; words /proc/net/route; words /proc/sys/net/ipv6/bindv6only",
     );
 }
 
@@ -44,7 +44,8 @@ fn multicast_follows_memberships_loop_and_interface() {
         option b IP_MULTICAST_ALL 0; option s IP_MULTICAST_TTL 0; sendto s d 239.1.1.1:500; TAKE; option s IP_MULTICAST_TTL 5;
         option s IP_MULTICAST_LOOP 0; sendto s e 239.1.1.1:500; TAKE; option s IP_MULTICAST_IF 127.0.0.1; option s IP_MULTICAST_IF;
         sendto s f 239.1.1.1:500; TAKE; option b IP_ADD_MEMBERSHIP 239.1.1.1 0.0.0.0 1; sendto s g 239.1.1.1:500; TAKE;
-        option s IP_MULTICAST_LOOP 1; sendmsg s h 239.1.1.1:500 IP_PKTINFO 0.0.0.0 2; TAKE; option s IP_MULTICAST_IF 0.0.0.0 0.0.0.0 2;
+        option s IP_MULTICAST_LOOP 1; sendmsg s h 239.1.1.1:500 IP_PKTINFO 0.0.0.0 2; option s IP_MULTICAST_IF 0.0.0.0 0.0.0.0 1;
+        sendmsg s h 239.1.1.1:500 IP_PKTINFO 0.0.0.0 2; TAKE; option s IP_MULTICAST_IF 0.0.0.0 0.0.0.0 2;
         option a IP_DROP_MEMBERSHIP 239.1.1.1 0.0.0.0; sendto s i 239.1.1.1:500; TAKE; option b MCAST_JOIN_GROUP 2 0 239.1.1.2:0;
         connect s 239.1.1.2:500; name s; send s j; TAKE; option b MCAST_LEAVE_GROUP 2 0 239.1.1.2:0; send s k; TAKE",
     );

@@ -175,7 +175,14 @@ impl Sockets {
             return fail(Errno::EAFNOSUPPORT);
         }
         let fits = |it: &IpAddr| it.is_ipv4() == ip.is_ipv4() && self.interface_with(*it).is_some();
-        let source = options.source.filter(fits).or(local.filter(fits));
+        let of_option = socket.number(libc::IPPROTO_IP, libc::IP_MULTICAST_IF);
+        let of_option = ip
+            .is_multicast()
+            .then(|| IpAddr::from(of_option.to_le_bytes()));
+        let source = [options.source, local, of_option]
+            .into_iter()
+            .flatten()
+            .find(fits);
         let (reach, interface) = match self.interface_with(ip) {
             _ if self.is_group(ip) && socket.is_datagram() => {
                 let chosen = (options.interface, source);

@@ -190,11 +190,9 @@ impl Script {
             }
             ["recvmsg", name, room] => receive(self.get(name)?, room.parse()?),
             ["addresses"] => addresses(),
-            ["lines", path] => {
+            ["words", path] => {
                 let text = std::fs::read_to_string(path)?;
-                let mut lines = Vec::from_iter(text.lines());
-                lines.sort_unstable();
-                Ok(lines.join(" | "))
+                Ok(Vec::from_iter(text.split_whitespace()).join(" "))
             }
             _ => self.file_call(words),
         }
