@@ -16,6 +16,7 @@ mod check_inputs;
 mod check_options;
 mod check_store;
 mod ci;
+mod compose_flags;
 mod detect_bugs;
 mod determinism;
 mod event_pairs;
@@ -200,11 +201,11 @@ fn dispatch(testbed: &Testbed<'_>, command: Option<Command>) -> Result<u8, Repor
     let modes = testbed.modes;
     match command {
         None => testbed.run_shipped(),
-        Some(Command::Run(args)) => testbed.run_paths(&args),
-        Some(Command::Replay(args)) => testbed.replay(&args),
-        Some(Command::Sweep(args)) => testbed.sweep(&args),
+        Some(Command::Run(args)) => testbed.run_paths(&args.with_compose_flags()),
+        Some(Command::Replay(args)) => testbed.replay(&args.with_compose_flags()),
+        Some(Command::Sweep(args)) => testbed.sweep(&args.with_compose_flags()),
         Some(Command::Merge(args)) => testbed.merge(&args),
-        Some(Command::Shrink(args)) => testbed.shrink(&args),
+        Some(Command::Shrink(args)) => testbed.shrink(&args.with_compose_flags()),
         Some(Command::DetectBugs(args)) => testbed.detect_bugs(&args),
         Some(Command::Bench(args)) => testbed.bench(&args),
         Some(Command::Check(args)) => check::run(&args),

@@ -16,13 +16,13 @@ pub(super) struct OptionArgs {
     /// Set a key of `[options]`, such as `interval=100ms`, or any other by its path: `nodes=5`, `network.latency=10ms`,
     /// `fault.0.for=2s`. The value `default` leaves the key out. Can be repeated.
     #[arg(long = "option", value_name = "KEY=VALUE")]
-    options: Vec<String>,
+    pub(super) options: Vec<String>,
 }
 
 #[derive(Args)]
 pub(super) struct ExperimentArgs {
     #[command(flatten)]
-    fixed: OptionArgs,
+    pub(super) fixed: OptionArgs,
     /// Measure the scenario with each of these values of a key, which is named as for --option: `nodes=3,5,7`. Several make a matrix
     /// of at most 1000 scenarios. With `+` keys move together: `nodes+workload.clients=3+30,5+50`.
     #[arg(long, value_name = "KEY=A,B,C")]

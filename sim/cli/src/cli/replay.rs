@@ -7,6 +7,7 @@ mod summary;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use clap::builder::ArgPredicate;
 use miette::Report;
 use netsplit::{NodeId, Span, Time};
 use netsplit_testbed::modes;
@@ -17,6 +18,7 @@ use netsplit_testbed::world::runtime::{Backend, on_fresh_thread};
 
 use self::explain::{ExplainArgs, Failure};
 use self::summary::summary;
+use super::compose_flags::{ComposeFlags, FILES, FIRST_FILE};
 use super::exit_code::code;
 use super::{Testbed, print, threads, write};
 use crate::experiment::table;
@@ -31,7 +33,10 @@ use netsplit_search::shrink::Shrinker;
 #[derive(Args)]
 pub(super) struct ReplayArgs {
     /// The scenario file; `-` for standard input. Or a `.jsonl` file of `sweep --json`, with a failure in it.
+    #[arg(required = false, required_unless_present = FILES, default_value_if(FILES, ArgPredicate::IsPresent, FIRST_FILE))]
     file: PathBuf,
+    #[command(flatten)]
+    compose: ComposeFlags,
     #[command(flatten)]
     options: super::experiment::OptionArgs,
     /// The seed. Default: the first of the file.
@@ -85,6 +90,11 @@ pub(super) struct ReplayArgs {
 }
 
 impl ReplayArgs {
+    pub(super) fn with_compose_flags(mut self) -> ReplayArgs {
+        self.file = self.compose.apply(&self.file, &mut self.options.options);
+        self
+    }
+
     fn range(&self) -> TimeRange {
         let [from, until] = [self.from, self.until].map(|at| at.map(|at| Time::ZERO + at));
         TimeRange { from, until }

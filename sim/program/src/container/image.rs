@@ -10,19 +10,25 @@ use std::{env, fs, io};
 use netsplit::SortedMap;
 use netsplit::sorted::SharedSort;
 use netsplit_format::source::shell_word;
+use netsplit_supervisor::{Program, Root};
 use serde::Deserialize;
 use sha2::{Digest, Sha256};
 
 use super::archive::{Archive, Listed};
+use super::attributes::{self, ByInode};
 use super::cache::{self, Draft};
 use super::health::HealthSettings;
 use super::layers::{Unpacker, hex};
+use super::reference::Reference;
 use crate::text::printable;
 
 /// The folder beside a scenario that has archives and layouts, and the variable that names further ones.
 const FOLDER: &str = "images";
 const VARIABLE: &str = "NETSPLIT_IMAGES";
 const ENGINES: [&str; 2] = ["docker", "podman"];
+/// How to get an image without an engine.
+pub(crate) const ELSEWHERE: &str =
+    "put archives or layouts into `images/` beside this file, or into a folder of $NETSPLIT_IMAGES";
 
 /// The images that this process has found, by name and folder. A sweep reads its scenario for each seed.
 static KNOWN: Mutex<SortedMap<(String, PathBuf), Arc<Image>>> = Mutex::new(SortedMap::new());
@@ -33,6 +39,7 @@ pub(crate) struct Image {
     /// The SHA-256 of its configuration, which has those of its layers.
     pub(crate) digest: String,
     pub(crate) config: Config,
+    pub(super) attributes: Arc<ByInode>,
 }
 
 /// How an image is to run, by the OCI's specification and Docker's additions.
@@ -79,16 +86,15 @@ pub(crate) enum Lack {
 }
 
 impl Lack {
-    /// The message and the help of an error. `build` is the folder from which the image is built, if it is.
-    pub(crate) fn explain(&self, name: &str, build: Option<&str>) -> (String, String) {
-        let word = shell_word(name);
-        let command = build.map_or(format!("docker pull {word}"), |folder| {
-            format!("docker build -t {word} {folder}")
-        });
+    /// The message and the help of an error.
+    pub(crate) fn explain(&self, name: &str) -> (String, String) {
         match self {
             Lack::Missing => (
                 format!("the image `{name}` is missing"),
-                format!("run `{command}`; or put its archive or layout into `{FOLDER}/` beside this file, or into a folder of ${VARIABLE}"),
+                match is_path(name) {
+                    true => "put an archive of `docker save`, an OCI layout or a root there".to_owned(),
+                    false => format!("run `{} pull {}`; or {ELSEWHERE}", engine(), shell_word(name)),
+                },
             ),
             Lack::NoRoom(why) => (
                 format!("the image `{name}` cannot be unpacked: {why}"),
@@ -102,12 +108,20 @@ impl Lack {
     }
 }
 
-/// A name without what Docker adds to it.
-fn short_name(name: &str) -> &str {
-    let name = ["docker.io/", "localhost/", "library/"]
-        .iter()
-        .fold(name, |name, prefix| name.trim_start_matches(prefix));
-    name.trim_end_matches(":latest")
+/// The engine for the commands that a user is told to run: the first that this machine has.
+pub(crate) fn engine() -> &'static str {
+    let is_installed = |name: &&str| Program::search_path(name, Path::new(".")).is_some();
+    ENGINES.into_iter().find(is_installed).unwrap_or(ENGINES[0])
+}
+
+/// Whether the name of an image can only be a path.
+pub(crate) fn is_path(name: &str) -> bool {
+    name.starts_with(['.', '/'])
+}
+
+/// The folder of an image in the cache. The number rises whenever layers are unpacked to other files.
+fn place_in(cache: &Path, digest: &str) -> PathBuf {
+    cache.join(format!("{digest}-2"))
 }
 
 /// The error of a full cache says which folder that is.
@@ -127,12 +141,16 @@ fn listed_in(path: &Path, name: &str) -> io::Result<Option<(Archive, Listed)>> {
         return Ok(None);
     }
     let archive = Archive::open(path)?;
+    let reference = Reference::parse(name);
     let has_name = |image: &Listed| {
-        let mut tags = image.repo_tags.iter().flatten();
-        tags.any(|tag| short_name(tag) == short_name(name))
+        let mut names = image.repo_tags.iter().flatten();
+        names.any(|own| reference.matches(own, path))
     };
     let listed = archive.has_images().then(|| archive.list()).transpose()?;
     let listed = listed.into_iter().flatten().find(has_name);
+    // The list of `docker save` has no digests. Its index has, and may name manifests that were never pulled.
+    let by_digest = || archive.indexed().ok()?.into_iter().find(has_name);
+    let listed = listed.or_else(|| reference.has_digest().then(by_digest).flatten());
     Ok(listed.map(|listed| (archive, listed)))
 }
 
@@ -155,9 +173,7 @@ impl Image {
     fn search(name: &str, folder: &Path) -> io::Result<Option<Image>> {
         // A folder with the name of an image usually has its sources, so a path must look like one.
         let path = folder.join(name);
-        if path.exists()
-            && (name.starts_with(['.', '/']) || path.is_file() || Archive::is_in(&path))
-        {
+        if path.exists() && (is_path(name) || path.is_file() || Archive::is_in(&path)) {
             return Image::at(&path).map(Some);
         }
         let named = env::var_os(VARIABLE).unwrap_or_default();
@@ -166,13 +182,17 @@ impl Image {
             .chain(env::split_paths(&named))
         {
             let mut paths = Vec::from_iter(
-                fs::read_dir(folder)
+                fs::read_dir(&folder)
                     .into_iter()
                     .flatten()
                     .flatten()
                     .map(|entry| entry.path()),
             );
             paths.shared_sort();
+            // The folder may be one layout with many images.
+            if folder.join("oci-layout").is_file() {
+                paths.insert(0, folder);
+            }
             // An archive that cannot be read may be the one, so no other takes its place.
             for path in paths {
                 let named = |error| cache::at(path.display(), &error);
@@ -222,6 +242,7 @@ impl Image {
             folder,
             digest: hex(digest),
             config: Config::default(),
+            attributes: Arc::default(),
         })
     }
 
@@ -264,13 +285,16 @@ impl Image {
     }
 
     fn cached(digest: String) -> io::Result<Image> {
-        let folder = cache::folder()?.join(&digest);
+        let folder = place_in(&cache::folder()?, &digest);
         let read = || {
-            io::Result::Ok(serde_json::from_slice(&fs::read(
-                folder.join("config.json"),
-            )?)?)
+            let file: ConfigFile = serde_json::from_slice(&fs::read(folder.join("config.json"))?)?;
+            let modes = serde_json::from_slice(&fs::read(folder.join(attributes::LIST))?)?;
+            io::Result::Ok((
+                file,
+                attributes::find(&Root::new(folder.join("root")), modes)?,
+            ))
         };
-        let file: ConfigFile = read().map_err(|error| {
+        let (file, attributes) = read().map_err(|error| {
             cache::at(
                 format!("its copy {} is damaged, so delete that", folder.display()),
                 &error,
@@ -280,6 +304,7 @@ impl Image {
             folder: folder.join("root"),
             digest,
             config: file.config.unwrap_or_default(),
+            attributes: Arc::new(attributes),
         })
     }
 
@@ -299,7 +324,7 @@ impl Image {
             )));
         }
         let cache = cache::folder()?;
-        let place = cache.join(&digest);
+        let place = place_in(&cache, &digest);
         let unpack = || {
             let draft = Draft::new(&cache)?;
             fs::create_dir(draft.path().join("root"))?;
@@ -322,6 +347,10 @@ impl Image {
                 ));
             }
             fs::write(draft.path().join("config.json"), &bytes)?;
+            fs::write(
+                draft.path().join(attributes::LIST),
+                serde_json::to_vec(&unpacker.finish())?,
+            )?;
             fs::rename(draft.path(), &place).or_else(|error| place.exists().ok_or(error))
         };
         if !place.exists() {

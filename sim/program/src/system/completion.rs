@@ -15,7 +15,7 @@ use toml::{Table, Value};
 
 use super::service_names::Naming;
 use super::vocabulary::class_name;
-use crate::compose::Project;
+use crate::compose::{Project, Selection};
 use crate::container::Files;
 use crate::container::image::Image;
 use crate::container::service::Service;
@@ -219,9 +219,9 @@ pub(super) fn complete(
         &text(&document, &["options", "origin", "folder"]).unwrap_or_default(),
     );
     let (mut composed, mut testing) = (None, Vec::new());
-    if let Some(path) = text(&document, &["options", "compose"]).filter(|path| !path.is_empty()) {
+    if let Some(selection) = selection(&document, &folder) {
         let test = text(&document, &["options", "test", "service"]).filter(|name| !name.is_empty());
-        let mut project = Project::read(&shown_path(&folder.join(path)), test.as_deref(), |why| {
+        let mut project = Project::read(selection, test.as_deref(), |why| {
             invalid(source, &["compose"], why)
         })?;
         if let Some(name) = test {
@@ -282,6 +282,27 @@ pub(super) fn complete(
         )
     };
     Ok((document != original || composed.is_some()).then(|| (rewritten(), composed)))
+}
+
+/// The compose files that a scenario names, if it names any.
+fn selection(document: &Document, folder: &Path) -> Option<Selection> {
+    let texts = |key| {
+        let value = document.at(&["options", key]);
+        let items = value
+            .and_then(Value::as_array)
+            .map_or(Vec::from_iter(value), Vec::from_iter);
+        items
+            .into_iter()
+            .filter_map(Value::as_str)
+            .filter(|text| !text.is_empty())
+    };
+    let paths = |key| Vec::from_iter(texts(key).map(|path| shown_path(&folder.join(path))));
+    Some(Selection {
+        files: Some(paths("compose")).filter(|files| !files.is_empty())?,
+        is_complete: document.at(&["options", "compose"])?.is_array(),
+        profiles: texts("profiles").map(str::to_owned).collect(),
+        env_files: paths("env_files"),
+    })
 }
 
 /// A path as the user would type it.

@@ -42,6 +42,8 @@ pub(crate) enum Timer {
     CommandTimeout,
     /// A container that was asked to stop is killed.
     Kill,
+    /// A container starts its next hook.
+    Hook,
 }
 
 /// An event of a server, with its index among those of the scenario.

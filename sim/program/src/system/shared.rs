@@ -31,6 +31,7 @@ use crate::harness::assertions::ASSERTION;
 use crate::harness::composer::{Composer, Stage};
 use crate::host::guests::Guests;
 use crate::host::message::Payload;
+use crate::host::server::PostStart;
 use crate::host::storage::Storage;
 use crate::suite::report::Finished;
 use crate::suite::schedule::{Plan, Schedule};
@@ -96,12 +97,16 @@ pub(crate) struct Run {
     pub(crate) unready: BTreeSet<NodeId>,
     /// The containers that have done their work and exited, and never start again.
     pub(crate) completed: BTreeSet<NodeId>,
+    /// The containers whose `post_start` has run.
+    pub(crate) post_started: BTreeMap<NodeId, PostStart>,
     /// How often each container with a restart policy has exited in a row, and when last.
     pub(crate) exits: BTreeMap<NodeId, (u32, Time)>,
     pub(crate) composer: Option<Composer>,
     pub(crate) suite: Option<Schedule>,
     /// The runs of the suite that have ended, if it is a trial.
     pub(super) suite_runs: Vec<Finished>,
+    /// The numbers of the requests at which faults have interrupted runs of the suite.
+    pub(super) interruptions: Vec<usize>,
     pub(crate) discovery: Discovery,
     /// For the key and the subject of a fault that only a server can carry out: why it has failed, or `None` once it has not.
     pub(crate) attempts: BTreeMap<(&'static str, String), Option<String>>,
@@ -214,12 +219,14 @@ impl Run {
             ready: BTreeSet::new(),
             unready: system.servers.keys().copied().collect(),
             completed: BTreeSet::new(),
+            post_started: BTreeMap::new(),
             exits: BTreeMap::new(),
             composer: system
                 .has_composer()
                 .then(|| composing::composer(&system, setup, seed, &aim)),
             suite: suite.ok().flatten(),
             suite_runs: Vec::new(),
+            interruptions: Vec::new(),
             discovery: Discovery::new(&system, &aim),
             seed,
             untested: setup.expect.untested.clone(),
@@ -294,7 +301,12 @@ impl Run {
         let lacks = |(name, condition): &(String, Condition)| {
             let mut awaited = services.iter().filter(|(_, service)| service.name == *name);
             !awaited.all(|(id, _)| match condition {
-                Condition::Started => self.guests.starts.contains_key(id),
+                Condition::Started if services[id].post_start.is_empty() => {
+                    self.guests.starts.contains_key(id)
+                }
+                Condition::Started => {
+                    self.post_started.contains_key(id) || self.completed.contains(id)
+                }
                 Condition::Healthy => self.ready.contains(id),
                 Condition::Completed => self.completed.contains(id),
             })

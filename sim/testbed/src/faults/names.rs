@@ -123,7 +123,7 @@ impl Reader<'_> {
                 let error = self.at(place.clone(), message);
                 return Some(Err(error.help("it takes 3 nodes or more")));
             }
-            if target.is_client() && self.clients == 0 {
+            if target.is_client() && self.clients == 0 && !self.mode.has_drivers {
                 return Some(Err(self.no_clients(place.clone())));
             }
             return Some(Ok(target.clone()));

@@ -247,6 +247,7 @@ fn facts_of<M: Mode>() -> ModeFacts {
         servers: Class::all(default_classes::<M>()),
         services: Services::default(),
         has_clients,
+        has_drivers: false,
         roles: names(M::ROLES),
         queues: M::EXTRAS.queues.to_vec(),
         streams: M::STREAMS,
