@@ -96,7 +96,7 @@ pub use network::{
 };
 pub use program::{Identity, Program};
 pub use report::Report;
-pub use root::{MountKind, MountPoint, Root, RootedCommand};
+pub use root::{Attributes, MountKind, MountPoint, Root, RootedCommand};
 pub use sharing::{SharedNews, Sharer};
 pub use snapshot::Snapshot;
 pub use start::{Clock, Limits, Start};

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use std::sync::Mutex;
 
 use clap::Args;
-use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
+use clap::builder::{ArgPredicate, PossibleValue, PossibleValuesParser, TypedValueParser};
 use miette::Report;
 use netsplit::sorted::SharedSort;
 use netsplit::{SortedMap, SortedSet};
@@ -17,6 +17,7 @@ use netsplit_testbed::scenario::scenario_seeds;
 use netsplit_testbed::world::runtime::Backend;
 
 use self::repeated::{NOT_REPEATED, print_repeated, repeat, report_check};
+use super::compose_flags::{ComposeFlags, FILES, FIRST_FILE};
 use super::exit_code::{INVALID, code};
 use super::experiment::{ExperimentArgs, Scenarios, terminal_width};
 use super::{Testbed, ci, determinism, interrupt, one_seed, print, progress, threads};
@@ -39,8 +40,10 @@ const EXPLAINED: usize = 5;
 pub(super) struct RunArgs {
     /// Scenario files, or folders of them; `-` for standard input. A name such as `raft/bridge` is looked up in `scenarios/`, and
     /// then among the scenarios built into the program.
-    #[arg(required = true)]
+    #[arg(required = false, required_unless_present = FILES, default_value_if(FILES, ArgPredicate::IsPresent, FIRST_FILE))]
     paths: Vec<PathBuf>,
+    #[command(flatten)]
+    compose: ComposeFlags,
     /// One seed instead of the file's. A violation that the file expects then fails too.
     #[arg(long, conflicts_with = "seeds", value_parser = one_seed)]
     seed: Option<u64>,
@@ -92,6 +95,13 @@ pub(super) fn backends() -> impl TypedValueParser<Value = Backend> {
 }
 
 impl RunArgs {
+    pub(super) fn with_compose_flags(mut self) -> RunArgs {
+        self.paths[0] = self
+            .compose
+            .apply(&self.paths[0], &mut self.experiment.fixed.options);
+        self
+    }
+
     /// What happens to calls that leave the simulation.
     fn guard(&self) -> Guard<'_> {
         match self.check_determinism {

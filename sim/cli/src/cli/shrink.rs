@@ -6,6 +6,7 @@ use std::sync::{Mutex, OnceLock};
 use std::time::Duration;
 
 use clap::Args;
+use clap::builder::ArgPredicate;
 use indicatif::ProgressBar;
 use miette::Report;
 use netsplit_report::output::lock;
@@ -14,6 +15,7 @@ use netsplit_testbed::run::{Run, Runnable};
 use netsplit_testbed::scenario::Source;
 use netsplit_testbed::world::runtime::{Backend, on_fresh_thread};
 
+use super::compose_flags::{ComposeFlags, FILES, FIRST_FILE};
 use super::exit_code::{INVALID, SUCCESS, UNKNOWN};
 use super::{Testbed, interrupt, print, threads, write};
 use netsplit_report::counted;
@@ -25,7 +27,10 @@ const REPEAT_TIME: Duration = Duration::from_secs(1);
 #[derive(Args)]
 pub(super) struct ShrinkArgs {
     /// The scenario file; `-` for standard input. Or a `.jsonl` file of `sweep --json`, with a failure in it.
+    #[arg(required = false, required_unless_present = FILES, default_value_if(FILES, ArgPredicate::IsPresent, FIRST_FILE))]
     file: PathBuf,
+    #[command(flatten)]
+    compose: ComposeFlags,
     #[command(flatten)]
     options: super::experiment::OptionArgs,
     /// A seed that fails. Default: the first one in the file that does, preferring a violation that makes the file fail, and then one that it expects.
@@ -50,6 +55,11 @@ pub(super) struct ShrinkArgs {
 }
 
 impl ShrinkArgs {
+    pub(super) fn with_compose_flags(mut self) -> ShrinkArgs {
+        self.file = self.compose.apply(&self.file, &mut self.options.options);
+        self
+    }
+
     fn limits(&self) -> Limits {
         Limits {
             events: self.events,

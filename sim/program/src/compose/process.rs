@@ -4,6 +4,7 @@ use netsplit::Span;
 use netsplit_testbed::scenario::ScenarioError;
 
 use super::file::text_of;
+use super::scalars::truth;
 use super::service::Reader;
 use crate::container::health::nanoseconds;
 use crate::container::service::Service;
@@ -12,10 +13,9 @@ impl Reader<'_> {
     /// Reads `init`, `tty` or `stop_grace_period`. A variable leaves a text in place of a Boolean.
     pub(super) fn read_process(&self, service: &mut Service) -> Result<(), ScenarioError> {
         let text = text_of(self.value).unwrap_or_default();
-        let flag = || match &*text.to_ascii_lowercase() {
-            "true" | "yes" | "y" | "on" => Ok(true),
-            "false" | "no" | "n" | "off" | "" => Ok(false),
-            _ => Err(self.invalid("write true or false")),
+        let flag = || {
+            (truth(&text).or(text.is_empty().then_some(false)))
+                .ok_or_else(|| self.invalid("write true or false"))
         };
         match self.path[2] {
             "init" => service.has_init = flag()?,

@@ -261,6 +261,7 @@ pub(super) fn of(options: &Options) -> Vocabulary {
             damaged_files: owned(&class.damaged_files),
         };
     }
+    vocabulary.has_drivers = options.nodes.values().any(|class| class.is_driver);
     vocabulary.clients_abandon = !options.is_autonomous();
     vocabulary.roles = roles.into_iter().map(Name::from).collect();
     vocabulary.events = events.into_iter().map(Name::from).collect();

@@ -22,6 +22,8 @@ pub struct ModeFacts {
     pub(crate) roles: Vec<Name>,
     pub(crate) queues: Vec<&'static str>,
     pub(crate) has_clients: bool,
+    /// Whether some of its servers count among the clients.
+    pub(crate) has_drivers: bool,
     /// Whether its processes open streams.
     pub(crate) streams: bool,
     /// Whether its clients do.

@@ -2,6 +2,7 @@
 
 mod abandoning;
 mod commands;
+mod compose_files;
 mod explanations;
 mod extends;
 mod faults;
@@ -73,6 +74,7 @@ fn main() -> ExitCode {
         extends::all,
         harness::all,
         images::all,
+        compose_files::all,
         last_write_wins::all,
         matrix::all,
         relays::all,
