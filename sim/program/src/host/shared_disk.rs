@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::PathBuf;
 
-use netsplit::NodeId;
 use netsplit::sorted::SharedSort;
+use netsplit::{NodeId, Time};
 use netsplit_supervisor::{Directory, MountKind, MountPoint, Root, Sharer};
 use netsplit_testbed::world::director::DiskSharers;
 
@@ -16,7 +16,7 @@ use crate::container::Files;
 use crate::system::description::Description;
 
 /// What a shared storage begins with.
-#[derive(Hash)]
+#[derive(Clone, Hash)]
 pub(super) struct Plan {
     root: Root,
     /// The folders that begin empty, each before those within it.
@@ -29,11 +29,14 @@ pub(super) struct Plan {
 pub(super) struct SharedDisk {
     /// A node's number as a [`Sharer`] is its index among the nodes.
     pub(super) sharers: RefCell<DiskSharers>,
+    pub(super) plan: Plan,
     /// How many of its power losses the files show.
     pub(super) power_losses: Cell<u32>,
+    /// When each node has last started with a wiped disk.
+    pub(super) wiped: RefCell<BTreeMap<NodeId, Time>>,
     /// How often one of its users has had a sync fail.
     pub(super) failed_syncs: Cell<u32>,
-    /// Whether a fault has corrupted it, or left it without what was reported as synced.
+    /// Whether a fault has wiped or corrupted it, or left it without what was reported as synced.
     pub(super) is_damaged: Cell<bool>,
 }
 
@@ -126,16 +129,21 @@ impl Plan {
     pub(super) fn make(&self) -> io::Result<Directory> {
         let storage = Directory::for_sharing(self.root.clone());
         storage.set_limit(self.limit_bytes);
-        let mut folders = self.folders.iter();
-        folders.try_for_each(|folder| storage.put_folder(folder))?;
+        self.reset(&storage)?;
         storage.take_accesses();
         Ok(storage)
+    }
+
+    /// Leaves in a storage only what it begins with.
+    pub(super) fn reset(&self, storage: &Directory) -> io::Result<()> {
+        storage.wipe()?;
+        (self.folders.iter()).try_for_each(|folder| storage.put_folder(folder))
     }
 }
 
 impl SharedDisk {
-    /// That of a node, if it has one, with what it begins with.
-    pub(super) fn of(system: &Description, node: NodeId) -> Option<(SharedDisk, Plan)> {
+    /// That of a node, if it has one.
+    pub(super) fn of(system: &Description, node: NodeId) -> Option<SharedDisk> {
         let nodes = Some(sharers(system, node)).filter(|nodes| !nodes.is_empty())?;
         let drivers = nodes.iter().filter(|node| system.class(**node).is_driver);
         let sharers = DiskSharers {
@@ -143,13 +151,13 @@ impl SharedDisk {
             users: Vec::new(),
             nodes,
         };
-        let plan = Plan::new(system, &sharers)?;
-        let disk = SharedDisk {
+        Some(SharedDisk {
+            plan: Plan::new(system, &sharers)?,
             sharers: sharers.into(),
             power_losses: Cell::new(0),
+            wiped: RefCell::default(),
             failed_syncs: Cell::new(0),
             is_damaged: Cell::new(false),
-        };
-        Some((disk, plan))
+        })
     }
 }

@@ -130,6 +130,7 @@ impl Storage {
         self.syncing.iter_mut().for_each(VecDeque::clear);
         if host.wipes > seen.wipes {
             (self.is_damaged, self.damaged_exits, self.is_installed) = (true, 0, false);
+            self.on_wipe()?;
         }
         if !self.is_installed {
             self.files.clear();

@@ -381,6 +381,8 @@ impl Ledger {
     pub(crate) fn clear(&mut self) {
         self.mounts.installed.clear();
         *self = Self {
+            // A guest of a shared storage may go on with a former file.
+            inodes: self.inodes * u64::from(self.mounts.peers.is_some()),
             mounts: std::mem::take(&mut self.mounts),
             disk: self.disk.as_ref().map(Disk::blank),
             root: self.root.take(),

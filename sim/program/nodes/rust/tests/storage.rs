@@ -19,6 +19,7 @@ echo module > root/app/modules/one
 const CLIENTS: &str = r#"mode = "system"
 seeds = "0..6"
 duration = "2s"
+expect.beyond_fault_model = true
 workload = { clients = 2, rate = "50/s", keys = 40, mix = { get = 1, put = 1 } }
 
 [options]
@@ -84,7 +85,7 @@ fn lock_keeps_replicas_apart_and_a_sweep_agrees_with_a_replay() {
         let script = "sleep 1; flock /d sh -c '[ $(cat /d/n) -ge $(stat -c %s /d/log) ]'";
         let folder = project(&rest, "volumes: ['./data:/d:ro']", script);
         folder.put("data/n", "0\n");
-        folder.put("short.toml", "mode = 'system'\nduration = '1s'\noptions = { compose = 'compose.yaml', survives = ['pause'], recovery = '5s' }\n");
+        folder.put("short.toml", "mode = 'system'\nduration = '1s'\nexpect.untested = ['controls']\noptions = { compose = 'compose.yaml', survives = ['pause'], recovery = '5s' }\n");
         folder
     };
     let (sweep, folder) = (
@@ -95,11 +96,10 @@ fn lock_keeps_replicas_apart_and_a_sweep_agrees_with_a_replay() {
     let results = folder.read("results");
     let last: Value = serde_json::from_str(results.lines().last().expect("a line")).expect("JSON");
     let digest = last["digest"].as_str().expect("a digest");
-    folder.expect(
-        &format!("replay results --seed {}", last["seed"]),
-        0,
-        &[digest],
-    );
+    let scenario = format!("sweep short.toml --print-scenario {}", last["seed"]);
+    folder.put("last.toml", &folder.expect(&scenario, 0, &[]));
+    let (_, replayed) = folder.printed("replay last.toml");
+    assert!(replayed.contains(digest), "{digest}: {replayed}");
     workers("").expect(sweep, 1, &["commands_succeed"]);
 }
 
@@ -111,15 +111,17 @@ fn power_loss_of_one_sharer_convicts_another_that_does_not_sync() {
   store: {{image: ./root, command: server serve {flag}, working_dir: /data, volumes: ['data:/data']}}
   backup: {{image: ./root, command: sh -c 'while sleep 0.1; do cat /data/log > /dev/null; done', volumes: ['data:/data:ro']}}"
         );
-        let fault = format!("fault = [{{ at = '1s', for = '100ms', {fault} = 'backup' }}]\n");
+        let fault = format!("fault = [{{ at = '1s', for = '100ms', {fault} }}]\n");
         folder
             .put("compose.yaml", &compose)
             .put("store.toml", &(fault + CLIENTS));
         folder
     };
-    store("", "power_loss").expect("run store.toml", 0, &[]);
-    store("no-sync", "crash").expect("run store.toml", 0, &[]);
-    store("no-sync", "power_loss").expect("run store.toml", 1, &["linearizable"]);
+    store("", "power_loss = 'backup'").expect("run store.toml", 0, &[]);
+    store("no-sync", "crash = 'all'").expect("run store.toml", 0, &[]);
+    store("no-sync", "power_loss = 'backup'").expect("run store.toml", 1, &["linearizable"]);
+    store("", "wipe = 'store'").expect("run store.toml", 0, &[]);
+    store("", "wipe = 'all'").expect("run store.toml", 1, &["linearizable"]);
 }
 
 fn mounts_have_their_devices_and_sizes_and_secrets_their_texts() {

@@ -10,7 +10,7 @@ use netsplit_testbed::world::director::{Order, Orders};
 use super::Storage;
 use crate::host::node::Node;
 use crate::host::shared_disk::SharedDisk;
-use crate::system::shared::Run;
+use crate::system::shared::{Run, world_time};
 
 pub(super) struct Share {
     disk: Rc<SharedDisk>,
@@ -32,14 +32,17 @@ impl Storage {
             return Ok(storage);
         }
         let recordings = run.guests.recordings.clone();
-        let Some((disk, plan)) = SharedDisk::of(&run.system, me) else {
+        let Some(disk) = SharedDisk::of(&run.system, me) else {
             return Ok(Storage::new(
                 Node::new(recordings, true),
                 run.system.disk_bytes(me),
             ));
         };
         let (ids, disk) = (disk.sharers.clone().into_inner().nodes, Rc::new(disk));
-        for (id, node) in ids.into_iter().zip(Node::sharing(recordings, plan)?) {
+        for (id, node) in ids
+            .into_iter()
+            .zip(Node::sharing(recordings, disk.plan.clone())?)
+        {
             let mut storage = Storage::new(node, run.system.disk_bytes(id));
             storage.share = Some(Share {
                 disk: disk.clone(),
@@ -74,6 +77,28 @@ impl Storage {
             self.tell();
         }
         Ok(())
+    }
+
+    /// Notes that it starts with a wiped disk. The shared one is wiped too when all that rely on it do so at once, but for the drivers.
+    pub(super) fn on_wipe(&mut self) -> Result<(), String> {
+        let Some(Share { disk, me, .. }) = self.share.as_ref().filter(|share| share.is_used())
+        else {
+            return Ok(());
+        };
+        let (sharers, mut wiped, now) =
+            (disk.sharers.borrow(), disk.wiped.borrow_mut(), world_time());
+        wiped.insert(*me, now);
+        let is_kept = |node| !sharers.drivers.contains(node) && wiped.get(node) != Some(&now);
+        if sharers.drivers.contains(me) || sharers.users.iter().any(is_kept) {
+            return Ok(());
+        }
+        disk.is_damaged.set(true);
+        self.node
+            .change_files(disk.plan.clone(), |directory, plan| {
+                directory
+                    .shared_storage()
+                    .map_or(Ok(()), |storage| plan.reset(storage))
+            })
     }
 
     /// Tells the world what the last step or the end of its guest means for the other nodes of its shared disk.
