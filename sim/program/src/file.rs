@@ -11,6 +11,7 @@ use netsplit_format::source::quoted;
 use netsplit_supervisor::Program;
 use netsplit_testbed::Source;
 use netsplit_testbed::scenario::ScenarioError;
+use netsplit_testbed::scenario::document::Document;
 use rustc_hash::FxBuildHasher;
 use toml::de::DeTable;
 
@@ -180,6 +181,15 @@ impl Command {
         replace(&mut pinned, &["options", "command"], &format!("[{words}]"));
         with_texts(&pinned, "identity", &self.identity.parts())
     }
+}
+
+/// The file after a change. It keeps the comment with the options of its command line, which each printed command repeats.
+pub(crate) fn rewritten(source: &Source, change: impl FnOnce(&mut Document)) -> Source {
+    let mut text = Document::rewrite(source, change);
+    for line in source.text.lines().filter(|line| line.starts_with("#: ")) {
+        text.extend(["\n", line, "\n"]);
+    }
+    Source::new(source.path.clone(), text)
 }
 
 /// Replaces a value, if the file has it.

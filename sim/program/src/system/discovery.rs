@@ -16,7 +16,7 @@ use super::scenario::SystemScenario;
 use super::shared::{Aim, Run, world_time};
 use super::suite_trials::rehearsal;
 use crate::clients::driver::Drivers;
-use crate::file::{invalid, place};
+use crate::file::{invalid, place, rewritten};
 use crate::harness::composer::PATIENCE;
 use crate::suite::options::Test;
 use crate::suite::service::{has_name_of_suite, is_candidate, starts_runner};
@@ -86,8 +86,7 @@ fn read_with(
     path: &[&str],
     text: &str,
 ) -> Result<(SystemScenario, Source), ScenarioError> {
-    let changed = Document::rewrite(source, |document| document.set(path, Some(text.into())));
-    let changed = Source::new(source.path.clone(), changed);
+    let changed = rewritten(source, |document| document.set(path, Some(text.into())));
     let read = SystemScenario::read_whole(&changed, None).map_err(|error| {
         match error.is_in(&changed) {
             true => base::locate(error, &changed, source),

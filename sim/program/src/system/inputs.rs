@@ -4,11 +4,10 @@ use std::collections::BTreeMap;
 
 use netsplit_testbed::Source;
 use netsplit_testbed::scenario::ScenarioError;
-use netsplit_testbed::scenario::document::Document;
 use toml::Table;
 
 use super::description::Description;
-use crate::file::place;
+use crate::file::{place, rewritten};
 use crate::text::{joined, printable};
 
 /// A hash of each input, by its description.
@@ -35,10 +34,9 @@ pub(super) fn pinned(source: Source, inputs: &Inputs) -> Source {
             .iter()
             .map(|(name, hash)| (name.clone(), hash.as_str().into())),
     );
-    let text = Document::rewrite(&source, |document| {
+    rewritten(&source, |document| {
         document.set(&["options", "identity", "inputs"], Some(table.into()))
-    });
-    Source::new(source.path, text)
+    })
 }
 
 /// Warns of the inputs that differ from those with which a file was written.

@@ -97,7 +97,11 @@ fn flags_of_compose_choose_the_project_and_stay_with_its_results() {
         &["compose.override.yaml:1", "`absent` is missing"],
     );
     let flags = "-f app/compose.yaml -f ci/test.yaml --profile test --env-file ci/test.env";
-    folder.expect(&format!("run {flags}"), 1, &["exited with code 7"]);
+    folder.expect(
+        &format!("run {flags}"),
+        1,
+        &["exited with code 7", "../ci/test.yaml"],
+    );
     folder.expect(
         &format!("sweep {flags} --seeds 0..1 --json found.jsonl"),
         1,
