@@ -2,7 +2,7 @@
 //! command ends.
 
 use netsplit_testbed::run::Run;
-use netsplit_testbed::run::claims::{ClaimKind, Evidence, WORKLOAD};
+use netsplit_testbed::run::claims::{ClaimKind, Claims, Evidence, WORKLOAD};
 use netsplit_testbed::scenario::Setup;
 
 use super::shared;
@@ -11,9 +11,8 @@ use crate::harness::composer::PATIENCE;
 const NOTHING_TESTED: &str = "nothing was tested but that the servers keep running: no assertion held, and no test or test command passed. \
     Name the service that runs tests with `--test`, or give a class `tests`, or give the scenario `guarantees` and a `client`";
 
-/// Adds them to a run. `has_checked` says whether a check of its guests has held that could have failed.
-pub(super) fn add(setup: &Setup, run: &mut Run, shared: &shared::Run, has_checked: bool) {
-    let (system, tested) = (&shared.system, &mut run.tested);
+fn add_servers(claims: &mut Claims, shared: &shared::Run) {
+    let system = &shared.system;
     for server in system.servers.keys().filter(|_| !system.is_driven) {
         let evidence = match system.asked.contains(server) && !system.options.is_autonomous() {
             _ if !shared.ready.contains(server) => Evidence::Lacking(format!(
@@ -26,10 +25,14 @@ pub(super) fn add(setup: &Setup, run: &mut Run, shared: &shared::Run, has_checke
             }),
             false => Evidence::Count(1),
         };
-        tested
-            .of_mode
-            .add(ClaimKind::Server, server.to_string(), evidence);
+        claims.add(ClaimKind::Server, server.to_string(), evidence);
     }
+}
+
+/// Adds them to a run. `has_checked` says whether a check of its guests has held that could have failed.
+pub(super) fn add(setup: &Setup, run: &mut Run, shared: &shared::Run, has_checked: bool) {
+    let (system, tested) = (&shared.system, &mut run.tested);
+    add_servers(&mut tested.of_mode, shared);
     let mut has_compared = false;
     for (key, _, name, _) in system
         .options

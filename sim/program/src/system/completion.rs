@@ -256,6 +256,18 @@ pub(super) fn complete(
             testing.push(name.clone());
         }
     }
+    choose_drivers(&mut document, &classes, &testing);
+    let rewritten = || {
+        Source::new(
+            source.path.clone(),
+            Document::rewrite(source, |old| old.clone_from(&document)),
+        )
+    };
+    Ok((document != original || composed.is_some()).then(|| (rewritten(), composed)))
+}
+
+/// Makes drivers of the `testing` classes that are no larger than one without test commands.
+fn choose_drivers(document: &mut Document, classes: &[String], testing: &[String]) {
     // A harness whose servers have the tests may also have a small helper without any.
     let size = |name: &String| {
         document
@@ -269,19 +281,8 @@ pub(super) fn complete(
         .map(size)
         .max();
     for name in Vec::from_iter(testing.iter().filter(|name| Some(size(name)) <= largest)) {
-        set_default(
-            &mut document,
-            &["options", "nodes", name, "is_driver"],
-            true,
-        );
+        set_default(document, &["options", "nodes", name, "is_driver"], true);
     }
-    let rewritten = || {
-        Source::new(
-            source.path.clone(),
-            Document::rewrite(source, |old| old.clone_from(&document)),
-        )
-    };
-    Ok((document != original || composed.is_some()).then(|| (rewritten(), composed)))
 }
 
 /// The compose files that a scenario names, if it names any.

@@ -176,6 +176,23 @@ fn limits(system: &Description, setup: &Setup) -> Limits {
     }
 }
 
+fn guests(system: &Description, aim: &Aim, options: &RunOptions) -> Guests {
+    // A recording has no calls to show, and no story of its disk.
+    let is_shown = journal::wants(Detail::Programs);
+    let may_copy = !options.is_plain && !is_shown;
+    // Without clients, nothing else can show a control.
+    let decisive: &[&str] = match system.options.is_autonomous() {
+        true => &[ASSERTION, COMMANDS_SUCCEED, TESTS_PASS],
+        false => &[],
+    };
+    Guests {
+        is_plain: options.is_plain,
+        recordings: may_copy.then(kept::get).flatten(),
+        decisive: matches!(aim, Aim::Control(_)).then_some(decisive),
+        ..Guests::default()
+    }
+}
+
 impl Run {
     pub(super) fn new(
         (seed, aim): (u64, Aim),
@@ -190,23 +207,12 @@ impl Run {
         let counts = (setup.workload.clients, setup.servers.len());
         let limits = limits(&system, setup);
         let (waiting, starting) = first_starts(&system);
-        // A recording has no calls to show, and no story of its disk.
-        let is_shown = journal::wants(Detail::Programs);
-        let may_copy = !options.is_plain && !is_shown;
-        // Without clients, nothing else can show a control.
-        let decisive: &[&str] = match system.options.is_autonomous() {
-            true => &[ASSERTION, COMMANDS_SUCCEED, TESTS_PASS],
-            false => &[],
-        };
         let suite = super::suite::schedule(&system, setup, seed, &aim);
         Run {
             guests: Guests {
                 seed: setup.start_seed.unwrap_or(seed),
-                is_plain: options.is_plain,
-                recordings: may_copy.then(kept::get).flatten(),
-                decisive: matches!(aim, Aim::Control(_)).then_some(decisive),
                 trouble: system.missing.clone().or(suite.as_ref().err().cloned()),
-                ..Guests::default()
+                ..guests(&system, &aim, options)
             },
             own_seed: setup.start_seed.map(|_| seed),
             seed_of_clients: setup.start_seed.map_or(seed, |it| it / SHARED_STARTS),

@@ -15,8 +15,8 @@ use super::{Contract, Expect, RecoveryScope, ScenarioError, Setup, Source};
 use crate::faults::target::Zones;
 use crate::faults::{FaultLimits, FaultSpec, FindsRemedy, Reader, kinds};
 use crate::name::{Class, Name, texts};
-use crate::setup::OptionalChecks;
 use crate::setup::{CONTROLS, SETTINGS, SETUP, WORKLOAD};
+use crate::setup::{ClockSetup, NetworkSetup, OptionalChecks};
 use crate::world::REWRITE_KEEPS_STATE;
 
 /// Fault model that allows every fault.
@@ -127,19 +127,10 @@ impl<'a> Validator<'a> {
         self.reader.within = fault_limits(&file, &contract, cpu.counts(), length);
         let (fault_keys, faults) = self.faults_and_steps(&mut file, uses_key)?;
         let network = self.network(&file.network, &machine)?;
-        self.check_volume(
-            (&file.workload, &file.load),
-            &workload,
-            (network.client_latency, cpu),
-        )?;
+        let loads = (&file.workload, &file.load[..]);
+        self.check_volume(loads, &workload, (network.client_latency, cpu))?;
         self.check_starts(&faults)?;
-        if file.expect.violated.is_none() {
-            self.check_round_trips(&file.network, &network, &contract.answer_timeouts);
-        }
-        let clock = self.clock(&file.clock)?;
-        contract.allow_for_drift(clock);
-        let recovers_within = file.expect.recovers_within.as_ref();
-        self.check_recovery_limit(recovers_within, contract.recovery_timeout);
+        let clock = self.check_times(&file, &network, &mut contract)?;
         let operations = self.mode.operations.iter();
         let mut setup = Setup {
             mode: self.mode.name,
@@ -191,6 +182,23 @@ impl<'a> Validator<'a> {
         let bug = file.bug.map(|name| self.bug(&name)).transpose()?;
         setup.bug = bug.map(|index| self.mode.bugs[index].0);
         Ok((setup, bug))
+    }
+
+    /// Warns of the times of a file that do not fit those of its contract. Returns its clocks, for whose drift the contract then allows.
+    fn check_times(
+        &self,
+        file: &File,
+        network: &NetworkSetup,
+        contract: &mut Contract,
+    ) -> Result<ClockSetup, ScenarioError> {
+        if file.expect.violated.is_none() {
+            self.check_round_trips(&file.network, network, &contract.answer_timeouts);
+        }
+        let clock = self.clock(&file.clock)?;
+        contract.allow_for_drift(clock);
+        let recovers_within = file.expect.recovers_within.as_ref();
+        self.check_recovery_limit(recovers_within, contract.recovery_timeout);
+        Ok(clock)
     }
 
     /// The faults of a file and then its steps, and the key of each.

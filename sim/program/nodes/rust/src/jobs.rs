@@ -4,6 +4,10 @@
 //!   `sulks` it answers 500 after a restart
 //! - `worker`: takes jobs, and reports each as done after 400 ms
 //! - `check TEST..`: runs these tests, and writes JUnit XML. With `quiet` it writes none
+#![expect(
+    clippy::disallowed_methods,
+    reason = "a guest gets its clock, its sleeps and its variables from the supervisor"
+)]
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};

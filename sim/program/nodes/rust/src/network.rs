@@ -7,6 +7,10 @@
 //! | `join=GROUP:PORT` | joins a group, and answers its datagrams |
 //! | `ask=HOST:PORT` | sends a datagram, and prints all answers |
 //! | `sleep=MILLISECONDS`, `repeat` | waits; takes the later steps again and again |
+#![expect(
+    clippy::disallowed_methods,
+    reason = "a guest sleeps on the simulated clock"
+)]
 
 use std::collections::BTreeSet;
 use std::io::{self, Write};

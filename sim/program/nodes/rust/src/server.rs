@@ -184,7 +184,8 @@ fn converse_as_redis(mut stream: &TcpStream, store: &Mutex<Store>) -> io::Result
 fn serve(flags: &[&str]) -> io::Result<()> {
     let store = Arc::new(Mutex::new(Store::open(flags)?));
     let is_redis = flags.contains(&"redis");
-    let host = env::var("LISTEN").unwrap_or("0.0.0.0".to_owned());
+    let host =
+        env::var_os("LISTEN").map_or("0.0.0.0".to_owned(), |host| host.display().to_string());
     let listener = TcpListener::bind((host, if is_redis { 6379 } else { 80 }))?;
     let greeting = fs::read_to_string("greeting").unwrap_or_default();
     eprintln!(

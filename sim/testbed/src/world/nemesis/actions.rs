@@ -41,6 +41,18 @@ impl FaultAction {
     }
 }
 
+/// The rules that hold back all that these nodes send, and all that they are sent.
+fn clog_rules(targets: &[usize]) -> [link_rule::LinkRule; 2] {
+    let slots = || Some(targets.to_vec());
+    let clog = |from, to| link_rule::LinkRule {
+        from,
+        to,
+        kind: None,
+        effect: LinkFault::Clog,
+    };
+    [clog(slots(), None), clog(None, slots())]
+}
+
 impl Environment<'_> {
     /// Leaves only the nodes in the groups that the action can affect now.
     ///
@@ -193,17 +205,7 @@ impl Environment<'_> {
             }
             CutOneWay => self.cut(nodes, &groups[0], &groups[1], begin),
             LinkRule(links) => self.set_rules(nodes, part, [links.rule(groups)], begin),
-            Clog => {
-                let slots = || Some(targets.to_vec());
-                let clog = |from, to| link_rule::LinkRule {
-                    from,
-                    to,
-                    kind: None,
-                    effect: LinkFault::Clog,
-                };
-                let both = [clog(slots(), None), clog(None, slots())];
-                self.set_rules(nodes, part, both, begin);
-            }
+            Clog => self.set_rules(nodes, part, clog_rules(targets), begin),
             Down(how) => {
                 each.for_each(|slot| self.toggle_down(nodes, slot, how, begin));
                 if begin && how == CrashKind::PowerLoss {
