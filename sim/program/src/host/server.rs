@@ -83,6 +83,7 @@ pub(crate) struct Server {
     has_disk_error: bool,
     /// Whether a step is planned for what another node has done on its shared disk.
     is_woken: bool,
+    wake_ups: Stream,
     symptoms: Symptoms,
     draws: Stream,
 }
@@ -347,8 +348,8 @@ impl Process for Server {
         let shared: Shared = out.shared().expect("a run has a session");
         let run = &mut *shared.borrow_mut();
         run.quitters.remove(&me);
-        let [of_links, draws] =
-            [0, 1].map(|it| Key::new(*out.boot_seed(), Purpose::Process(it)).stream());
+        let [of_links, draws, wake_ups] =
+            [0, 1, 2].map(|it| Key::new(*out.boot_seed(), Purpose::Process(it)).stream());
         let mut server = Server {
             me,
             shared: shared.clone(),
@@ -370,6 +371,7 @@ impl Process for Server {
             is_asked_to_stop: false,
             has_disk_error: false,
             is_woken: false,
+            wake_ups,
             symptoms: Symptoms::default(),
             draws,
         };

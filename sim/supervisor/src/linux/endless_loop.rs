@@ -87,6 +87,8 @@ impl Tracee {
         }
         self.set_registers(&registers)?;
         let pages = (pages.iter()).filter_map(|page| self.read(*page, PAGE_SIZE as usize).ok());
-        Ok(pages.fold(digest, |digest, bytes| digest.bytes(&bytes)).value())
+        Ok(pages
+            .fold(digest, |digest, bytes| digest.bytes(&bytes))
+            .value())
     }
 }

@@ -151,7 +151,8 @@ impl Machine {
             return Ok(None);
         }
         let is_thorough = is_late || self.processor.longest_round > SHORT_ROUND;
-        let round = (self.tracee()).find_round(if is_thorough { LONG_ROUND } else { SHORT_ROUND })?;
+        let round =
+            (self.tracee()).find_round(if is_thorough { LONG_ROUND } else { SHORT_ROUND })?;
         self.processor.longest_round = self.processor.longest_round.max(round.unwrap_or(0));
         let goes_round = round.is_some();
         if !goes_round && !is_late {

@@ -57,7 +57,10 @@ fn waiting(reading: &[u8], span: u32) -> Vec<u8> {
 #[test]
 fn spins_that_end_are_held_only_briefly() {
     let run = launch(probe(&["handshakes"]));
-    assert_eq!((run.guest.ended(), run.guest.is_repeatable()), (Some(&Ending::Exit(0)), true));
+    assert_eq!(
+        (run.guest.ended(), run.guest.is_repeatable()),
+        (Some(&Ending::Exit(0)), true)
+    );
     assert!(run.now < SECOND / 10, "{}", run.now);
 }
 

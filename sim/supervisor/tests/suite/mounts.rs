@@ -137,7 +137,7 @@ fn volume_is_a_file_system_of_its_own() {
         &folder,
         &[("/m", MountKind::Disk), ("/t", MountKind::Memory)],
     );
-    let script = "stat -c %d / /m/old /t; stat -f -c %T /m /t; cut -d ' ' -f 3,5,8 /proc/self/mountinfo; ln /m/old /new 2>&1 | grep -c cross-device";
+    let script = "stat -c %d / /m/old /t; stat -f -c %T /m /t; grep -v cgroup /proc/self/mountinfo | cut -d ' ' -f 3,5,8; ln /m/old /new 2>&1 | grep -c cross-device";
     let run = in_root(&directory, script);
     assert_eq!(
         Vec::from_iter(run.stdout.lines()).join(", "),

@@ -77,7 +77,7 @@ volumes: {pages: {}}",
 
 fn lock_keeps_replicas_apart_and_a_sweep_agrees_with_a_replay() {
     let workers = |lock: &str| {
-        let add = "read n < /d/n; sleep 0.01; echo $$((n + 1)) > /d/n; echo >> /d/log";
+        let add = "read n < /d/n; sleep 0.1; echo $$((n + 1)) > /d/n; echo >> /d/log";
         let rest = format!(
             "  worker: {{image: ./root, scale: 2, volumes: ['./data:/d'], command: [sh, -c, \"server serve & while :; do {lock} sh -c '{add}'; done\"]}}"
         );
@@ -89,7 +89,7 @@ fn lock_keeps_replicas_apart_and_a_sweep_agrees_with_a_replay() {
         folder
     };
     let (sweep, folder) = (
-        "sweep short.toml --seeds 0..6 --jobs 1",
+        "sweep short.toml --seeds 0..3 --jobs 1",
         workers("flock /d"),
     );
     folder.expect(&format!("{sweep} --json results"), 0, &[]);

@@ -1,19 +1,20 @@
 //! What a server does for the other nodes of its shared disk, and they for it.
 
-use netsplit::{Outbox, Span};
+use netsplit::{Outbox, Span, SpanRange};
 
 use super::Server;
 use crate::system::mode::{System, Timer};
 use crate::system::shared::Run;
 
 /// The time from what a node does on the disk to the step of one that has waited for it. Without it, two could stop the clock.
-const WAKE_UP: Span = Span::micros(100);
+/// It varies, so that each of several waiters for a lock is sometimes the first.
+const WAKE_UP: SpanRange = SpanRange::new(Span::micros(50), Span::micros(150));
 
 impl Server {
     /// Plans a step, since another node has given up a lock or changed a watched file.
     pub(super) fn on_shared_disk(&mut self, out: &mut Outbox<System>) {
         if !std::mem::replace(&mut self.is_woken, true) {
-            out.arm(Timer::SharedDisk, WAKE_UP);
+            out.arm(Timer::SharedDisk, self.wake_ups.next_draw().within(WAKE_UP));
         }
     }
 

@@ -43,14 +43,25 @@ impl Tracee {
             Mnemonic::Lea | Mnemonic::Nop => return Some(Vec::new()),
             // The number of the bit can lead anywhere.
             Mnemonic::Bts | Mnemonic::Btr | Mnemonic::Btc
-                if instruction.op_kinds().eq([OpKind::Memory, OpKind::Register]) => return None,
+                if instruction
+                    .op_kinds()
+                    .eq([OpKind::Memory, OpKind::Register]) =>
+            {
+                return None;
+            }
             _ => {}
         }
         for operand in 0..instruction.op_count() {
-            let address = instruction.virtual_address(operand, 0, |register, _, _| registers.in_address(register))?;
+            let address = instruction
+                .virtual_address(operand, 0, |register, _, _| registers.in_address(register))?;
             let offsets = (0..=LONGEST_OPERAND).step_by(PAGE_SIZE as usize);
             addresses.extend(offsets.map(|offset| address.wrapping_add(offset)));
         }
-        Some(addresses.iter().map(|address| address & !(PAGE_SIZE - 1)).collect())
+        Some(
+            addresses
+                .iter()
+                .map(|address| address & !(PAGE_SIZE - 1))
+                .collect(),
+        )
     }
 }
