@@ -24,6 +24,8 @@ pub struct Vocabulary {
     pub operations: Vec<OperationInfo>,
     /// Operations of an operator, for servers of any class. They follow the others, and get their requests in the same way.
     pub commands: Vec<Name>,
+    /// Whether some servers only drive the others. The target `clients` has them.
+    pub has_drivers: bool,
     /// Whether the clients obey the [`abandonment`](super::Invocation::abandonment) of an operation.
     pub clients_abandon: bool,
 }
@@ -36,6 +38,7 @@ impl Vocabulary {
         }
         mode.vocabulary = Some(self.clone());
         mode.facts.services.clone_from(&self.services);
+        mode.facts.has_drivers = self.has_drivers;
         mode.facts.clients_abandon = self.clients_abandon;
         mode.facts.queues.clone_from(&self.queues);
         mode.facts.roles.clone_from(&self.roles);
