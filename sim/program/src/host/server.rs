@@ -4,6 +4,7 @@ mod checks;
 mod crashes;
 mod exit;
 mod harness;
+mod hooks;
 mod operations;
 mod sharing;
 mod suite;
@@ -23,6 +24,8 @@ use netsplit_testbed::random::{Key, Purpose, Stream};
 use self::crashes::Symptoms;
 use self::exit::backoff;
 use self::harness::{POLL_INTERVAL, RunningTest};
+use self::hooks::Hooks;
+pub(crate) use self::hooks::PostStart;
 use self::suite::SuiteOutput;
 use super::hosted::{Hosted, clock};
 use super::links::{Links, Owner};
@@ -77,6 +80,7 @@ pub(crate) struct Server {
     suite_output: SuiteOutput,
     /// Whether its guest has missed a step, since it had to stand still.
     was_held: bool,
+    hooks: Option<Hooks>,
     /// Whether it has listened in this life.
     has_listened: bool,
     /// Whether its disk has refused a write or a sync in this life.
@@ -161,6 +165,9 @@ impl Server {
             }
         }
         self.hosted = sockets::start(run, (self.me, Owner::Main), command, node, now);
+        if is_server {
+            self.plan_post_start(run, out);
+        }
     }
 
     /// Hands an input to the guest. Returns whether it has something to do.
@@ -178,6 +185,7 @@ impl Server {
             Input::Fired(Timer::Health) => return self.check_health(run, out),
             Input::Fired(Timer::Kill) => self.kill_after_grace(),
             Input::Fired(Timer::SharedDisk) => self.is_woken = false,
+            Input::Fired(Timer::Hook) => self.start_hook(run, out),
             Input::Fired(_) => {
                 if let Phase::Waiting(first) = self.phase {
                     match run.is_waiting(self.me) {
@@ -203,7 +211,7 @@ impl Server {
                 }
             }
             Input::Failed(_) => return false,
-            Input::Quit => self.ask_to_stop(out),
+            Input::Quit => self.begin_stop(run, out),
             input => {
                 let mut is_admitted = false;
                 let arrival = self.links.receive(run, input, out, |from, to| {
@@ -281,7 +289,7 @@ impl Server {
     }
 
     fn become_ready(&mut self, run: &mut Run, out: &mut Outbox<System>) {
-        if self.is_starting() && !self.is_installing() {
+        if self.is_starting() && !self.is_installing() && !self.waits_for_hooks() {
             self.phase = Phase::Ready;
             run.on_ready(self.me);
             out.note(IS_READY);
@@ -363,6 +371,7 @@ impl Process for Server {
             failed_health_checks: 0,
             suite_output: SuiteOutput::default(),
             was_held: false,
+            hooks: None,
             has_listened: false,
             phase: Phase::Starting(0),
             hosted: None,

@@ -20,6 +20,7 @@ static UNAVAILABLE: LazyLock<Regex> = LazyLock::new(|| {
         r"|\bE(CONNREFUSED|CONNRESET|CONNABORTED|TIMEDOUT|PIPE|HOSTUNREACH|NETUNREACH|NOTFOUND|AI_AGAIN)\b",
         r"|broken ?pipe|no route to host|(host|network) is unreachable|socket hang up|fetch failed|error sending request",
         r"|no such host|name or service not known|name resolution|could not translate host|UnknownHost|gaierror|bad address|server misbehaving",
+        r"|name does not resolve|failed to lookup address|dns error|host not found",
         r"|(read|write|socket|pool)\W?time(d )?out|i/o timeout|Client\.Timeout|TimeoutError: timed out|urlopen error",
         r"|Remote(Disconnected|ProtocolError)|IncompleteRead|unexpected EOF|: EOF\b|server (closed|has gone away|disconnected)|lost connection",
         r"|Internal ?Server ?Error|Bad ?Gateway|Service ?Unavailable|Gateway ?Time-?out|Too Many Requests|(code ?= ?|StatusCode\.|\d+ )UNAVAILABLE",
@@ -136,6 +137,21 @@ fn window(case: &Case, run: &Finished, rehearsal: &Rehearsal) -> Window {
         outer: run.started + (before - slack.min(before))..=latest_end,
         earliest_end: run.started + before + case.took,
         is_exact: true,
+    }
+}
+
+/// When a test has begun and ended. If its report does not tell, that is the whole run of the suite.
+pub(crate) fn period(case: &Case, run: &Finished, rehearsal: &Rehearsal) -> [Time; 2] {
+    let Window {
+        earliest_end: end,
+        is_exact,
+        ..
+    } = window(case, run, rehearsal);
+    let start = Time::from_nanos(end.as_nanos().saturating_sub(case.took.as_nanos()));
+    if is_exact {
+        [start, end]
+    } else {
+        [run.started, run.ended]
     }
 }
 

@@ -15,7 +15,7 @@ use toml::{Table, Value};
 
 use super::service_names::Naming;
 use super::vocabulary::class_name;
-use crate::compose::Project;
+use crate::compose::{Project, Selection};
 use crate::container::Files;
 use crate::container::image::Image;
 use crate::container::service::Service;
@@ -219,9 +219,9 @@ pub(super) fn complete(
         &text(&document, &["options", "origin", "folder"]).unwrap_or_default(),
     );
     let (mut composed, mut testing) = (None, Vec::new());
-    if let Some(path) = text(&document, &["options", "compose"]).filter(|path| !path.is_empty()) {
+    if let Some(selection) = selection(&document, &folder) {
         let test = text(&document, &["options", "test", "service"]).filter(|name| !name.is_empty());
-        let mut project = Project::read(&shown_path(&folder.join(path)), test.as_deref(), |why| {
+        let mut project = Project::read(selection, test.as_deref(), |why| {
             invalid(source, &["compose"], why)
         })?;
         if let Some(name) = test {
@@ -256,6 +256,18 @@ pub(super) fn complete(
             testing.push(name.clone());
         }
     }
+    choose_drivers(&mut document, &classes, &testing);
+    let rewritten = || {
+        Source::new(
+            source.path.clone(),
+            Document::rewrite(source, |old| old.clone_from(&document)),
+        )
+    };
+    Ok((document != original || composed.is_some()).then(|| (rewritten(), composed)))
+}
+
+/// Makes drivers of the `testing` classes that are no larger than one without test commands.
+fn choose_drivers(document: &mut Document, classes: &[String], testing: &[String]) {
     // A harness whose servers have the tests may also have a small helper without any.
     let size = |name: &String| {
         document
@@ -269,19 +281,29 @@ pub(super) fn complete(
         .map(size)
         .max();
     for name in Vec::from_iter(testing.iter().filter(|name| Some(size(name)) <= largest)) {
-        set_default(
-            &mut document,
-            &["options", "nodes", name, "is_driver"],
-            true,
-        );
+        set_default(document, &["options", "nodes", name, "is_driver"], true);
     }
-    let rewritten = || {
-        Source::new(
-            source.path.clone(),
-            Document::rewrite(source, |old| old.clone_from(&document)),
-        )
+}
+
+/// The compose files that a scenario names, if it names any.
+fn selection(document: &Document, folder: &Path) -> Option<Selection> {
+    let texts = |key| {
+        let value = document.at(&["options", key]);
+        let items = value
+            .and_then(Value::as_array)
+            .map_or(Vec::from_iter(value), Vec::from_iter);
+        items
+            .into_iter()
+            .filter_map(Value::as_str)
+            .filter(|text| !text.is_empty())
     };
-    Ok((document != original || composed.is_some()).then(|| (rewritten(), composed)))
+    let paths = |key| Vec::from_iter(texts(key).map(|path| shown_path(&folder.join(path))));
+    Some(Selection {
+        files: Some(paths("compose")).filter(|files| !files.is_empty())?,
+        is_complete: document.at(&["options", "compose"])?.is_array(),
+        profiles: texts("profiles").map(str::to_owned).collect(),
+        env_files: paths("env_files"),
+    })
 }
 
 /// A path as the user would type it.

@@ -31,6 +31,7 @@ use crate::harness::assertions::ASSERTION;
 use crate::harness::composer::{Composer, Stage};
 use crate::host::guests::Guests;
 use crate::host::message::Payload;
+use crate::host::server::PostStart;
 use crate::host::storage::Storage;
 use crate::suite::report::Finished;
 use crate::suite::schedule::{Plan, Schedule};
@@ -96,6 +97,8 @@ pub(crate) struct Run {
     pub(crate) unready: BTreeSet<NodeId>,
     /// The containers that have done their work and exited, and never start again.
     pub(crate) completed: BTreeSet<NodeId>,
+    /// The containers whose `post_start` has run.
+    pub(crate) post_started: BTreeMap<NodeId, PostStart>,
     /// How often each container with a restart policy has exited in a row, and when last.
     pub(crate) exits: BTreeMap<NodeId, (u32, Time)>,
     pub(crate) composer: Option<Composer>,
@@ -173,6 +176,23 @@ fn limits(system: &Description, setup: &Setup) -> Limits {
     }
 }
 
+fn guests(system: &Description, aim: &Aim, options: &RunOptions) -> Guests {
+    // A recording has no calls to show, and no story of its disk.
+    let is_shown = journal::wants(Detail::Programs);
+    let may_copy = !options.is_plain && !is_shown;
+    // Without clients, nothing else can show a control.
+    let decisive: &[&str] = match system.options.is_autonomous() {
+        true => &[ASSERTION, COMMANDS_SUCCEED, TESTS_PASS],
+        false => &[],
+    };
+    Guests {
+        is_plain: options.is_plain,
+        recordings: may_copy.then(kept::get).flatten(),
+        decisive: matches!(aim, Aim::Control(_)).then_some(decisive),
+        ..Guests::default()
+    }
+}
+
 impl Run {
     pub(super) fn new(
         (seed, aim): (u64, Aim),
@@ -187,23 +207,12 @@ impl Run {
         let counts = (setup.workload.clients, setup.servers.len());
         let limits = limits(&system, setup);
         let (waiting, starting) = first_starts(&system);
-        // A recording has no calls to show, and no story of its disk.
-        let is_shown = journal::wants(Detail::Programs);
-        let may_copy = !options.is_plain && !is_shown;
-        // Without clients, nothing else can show a control.
-        let decisive: &[&str] = match system.options.is_autonomous() {
-            true => &[ASSERTION, COMMANDS_SUCCEED, TESTS_PASS],
-            false => &[],
-        };
         let suite = super::suite::schedule(&system, setup, seed, &aim);
         Run {
             guests: Guests {
                 seed: setup.start_seed.unwrap_or(seed),
-                is_plain: options.is_plain,
-                recordings: may_copy.then(kept::get).flatten(),
-                decisive: matches!(aim, Aim::Control(_)).then_some(decisive),
                 trouble: system.missing.clone().or(suite.as_ref().err().cloned()),
-                ..Guests::default()
+                ..guests(&system, &aim, options)
             },
             own_seed: setup.start_seed.map(|_| seed),
             seed_of_clients: setup.start_seed.map_or(seed, |it| it / SHARED_STARTS),
@@ -216,6 +225,7 @@ impl Run {
             ready: BTreeSet::new(),
             unready: system.servers.keys().copied().collect(),
             completed: BTreeSet::new(),
+            post_started: BTreeMap::new(),
             exits: BTreeMap::new(),
             composer: system
                 .has_composer()
@@ -297,7 +307,12 @@ impl Run {
         let lacks = |(name, condition): &(String, Condition)| {
             let mut awaited = services.iter().filter(|(_, service)| service.name == *name);
             !awaited.all(|(id, _)| match condition {
-                Condition::Started => self.guests.starts.contains_key(id),
+                Condition::Started if services[id].post_start.is_empty() => {
+                    self.guests.starts.contains_key(id)
+                }
+                Condition::Started => {
+                    self.post_started.contains_key(id) || self.completed.contains(id)
+                }
                 Condition::Healthy => self.ready.contains(id),
                 Condition::Completed => self.completed.contains(id),
             })

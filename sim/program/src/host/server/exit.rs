@@ -28,7 +28,6 @@ pub(super) fn backoff(exits: u32) -> Span {
 
 impl Server {
     pub(super) fn ask_to_stop(&mut self, out: &mut Outbox<System>) {
-        self.is_asked_to_stop = true;
         let Some(hosted) = &self.hosted else {
             return out.stop("was asked to stop");
         };
@@ -63,7 +62,7 @@ impl Server {
             .map(|it| sockets::end(run, (it, Owner::Main), &mut self.links, out))
             .unwrap_or_default();
         let me = self.me;
-        self.role = None;
+        (self.role, self.hooks) = (None, None);
         if run.discovery.on_exit(me) {
             return self.complete(run);
         }
@@ -71,6 +70,13 @@ impl Server {
             return run
                 .guests
                 .give_up(format!("{missing}, so {me} {ending}{log}"));
+        }
+        if let Some(key) = self
+            .unsimulated_key(run)
+            .filter(|_| *ending != Ending::Exit(0))
+        {
+            let cause = format!("before it was ever ready, perhaps since `{key}` is not simulated");
+            return run.guests.give_up(format!("{me} {ending} {cause}{log}"));
         }
         let is_crash = !self.is_ended_by_operator(ending) && !self.is_crash_excused(run);
         if let Some(crash) = self.symptoms.crash(ending).filter(|_| is_crash) {
@@ -146,6 +152,13 @@ impl Server {
                 .guests
                 .fail(KEEPS_RUNNING, unexpected_end(me, ending, log)),
         }
+    }
+
+    /// A key of its service that may be why it ends: one that is not simulated, unless it has been ready without.
+    fn unsimulated_key(&self, run: &Run) -> Option<&String> {
+        let is_doubtful = !run.ready.contains(&self.me) && !self.is_asked_to_stop;
+        let service = self.system.services.get(&self.me).filter(|_| is_doubtful)?;
+        service.unsimulated.first()
     }
 
     /// Lets a job be done for good.
