@@ -1,7 +1,10 @@
 //! What one run of a suite has reported: its JUnit XML, or else its exit code and its output.
 
+use std::sync::LazyLock;
+
 use netsplit::{Span, Time};
 use netsplit_supervisor::Ending;
+use regex_lite::Regex;
 use roxmltree::{Document, Node};
 
 use super::wire::Wire;
@@ -12,6 +15,14 @@ const LONGEST_MESSAGE: usize = 1 << 16;
 /// The lines of a message that a failure shows.
 const SHOWN_LINES: usize = 12;
 const LINE_WIDTH: usize = 300;
+
+/// The line with which a runner reports a failed test.
+static FAILURE: LazyLock<Regex> = LazyLock::new(|| {
+    Regex::new(r"^\W*(FAIL|FAILED|not ok)\b|^\s*[●✕✖] ").expect("the pattern is valid")
+});
+/// The sequences by which a runner colours its output.
+static COLOURS: LazyLock<Regex> =
+    LazyLock::new(|| Regex::new(r"(\x1b|#x1B)\[[0-9;]*[A-Za-z]").expect("the pattern is valid"));
 
 /// One test in one run of the suite. A skipped test is none.
 #[derive(Clone, Debug, PartialEq)]
@@ -42,16 +53,21 @@ pub(crate) struct Finished {
 }
 
 impl Case {
-    /// Its message for a report, with each line on a new one. Of the output of a whole run that is the end.
+    /// Its message for a report, with each line on a new one. Of the output of a whole run that is the first failure, or
+    /// else the end.
     pub(crate) fn quoted(&self) -> String {
         let lines = self.failure.iter().flat_map(|message| message.lines());
         let lines = Vec::from_iter(lines.filter(|line| !line.trim().is_empty()));
-        let skipped = if self.is_whole {
-            lines.len().saturating_sub(SHOWN_LINES)
-        } else {
-            0
+        let shown = match (self.is_whole, lines.split_last()) {
+            (true, Some((last, output))) => {
+                let end = output.len().saturating_sub(SHOWN_LINES);
+                let failure = output[..end].iter().position(|line| FAILURE.is_match(line));
+                let from = failure.unwrap_or(end);
+                Vec::from_iter(output[from..].iter().take(SHOWN_LINES).chain([last]))
+            }
+            _ => Vec::from_iter(lines.iter().take(SHOWN_LINES)),
         };
-        let shown = lines.iter().skip(skipped).take(SHOWN_LINES);
+        let shown = shown.into_iter();
         String::from_iter(shown.map(|line| format!("\n    {}", printable(line, LINE_WIDTH))))
     }
 
@@ -113,7 +129,7 @@ fn read_junit(text: &str) -> Option<Vec<Case>> {
     let (from, last) = (text.find("<testsuite")?, text.rfind("</testsuite")?);
     let xml = text.get(from..=last + text[last..].find('>')?)?;
     // Runners copy the colours of a terminal into messages, which XML does not allow.
-    let xml = xml.replace(
+    let xml = COLOURS.replace_all(xml, "").replace(
         |letter: char| letter.is_control() && !letter.is_whitespace(),
         "",
     );
@@ -168,11 +184,12 @@ pub(crate) fn cases(
     if !has_report || has_failed && cases.iter().all(|case| case.failure.is_none()) {
         let end =
             &output[output.ceil_char_boundary(output.len().saturating_sub(LONGEST_MESSAGE))..];
+        let end = COLOURS.replace_all(end, "");
         cases.push(Case {
             name: name.to_owned(),
             took,
             failure: has_failed
-                .then(|| ending.map_or(end.to_owned(), |ending| format!("{end}\nit {ending}"))),
+                .then(|| ending.map_or(end.to_string(), |ending| format!("{end}\nit {ending}"))),
             is_whole: true,
         });
     }
@@ -211,7 +228,7 @@ mod tests {
             [failed("t.orders::test_pay", "assert 2 == 1")]
         );
         let jest = "<testsuite><testcase classname='cart adds' name='cart adds'><failure>\x1b[2mExpected: 1</failure></testcase></testsuite>";
-        assert_eq!(read(jest, 1), [failed("cart adds", "[2mExpected: 1")]);
+        assert_eq!(read(jest, 1), [failed("cart adds", "Expected: 1")]);
         let go = "<testsuite><testcase classname='shop/api' name='TestPay'><failure message='Failed'>got 2</failure></testcase></testsuite>";
         assert_eq!(read(go, 1), [failed("shop/api::TestPay", "got 2")]);
         let nextest = "<testsuite><testcase classname='shop' name='pays'><failure type='test failure'/><system-err>left: 2</system-err></testcase></testsuite>";

@@ -64,7 +64,7 @@ fn rehearse(source: &Source) -> Result<Arc<Rehearsal>, Lack> {
     } = make(source, 0, Plan::Rehearsal).map_err(lack)?;
     match (runs.first(), trouble) {
         (_, Some(trouble)) => Err(lack(format!(
-            "the suite `{name}` cannot run to its end, even without faults: {trouble}"
+            "the system does not start, or does not last through the suite `{name}`, even without faults: {trouble}"
         ))),
         (Some(first), _) if first.hangs => Err(Lack {
             text: format!(

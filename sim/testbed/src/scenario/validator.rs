@@ -15,8 +15,10 @@ use super::{Contract, Expect, RecoveryScope, ScenarioError, Setup, Source};
 use crate::faults::target::Zones;
 use crate::faults::{FaultLimits, FaultSpec, FindsRemedy, Reader, kinds};
 use crate::name::{Class, Name, texts};
+use crate::setup::OptionalChecks;
+use crate::setup::resources::ClockSetup;
+use crate::setup::resources::NetworkSetup;
 use crate::setup::{CONTROLS, SETTINGS, SETUP, WORKLOAD};
-use crate::setup::{ClockSetup, NetworkSetup, OptionalChecks};
 use crate::world::REWRITE_KEEPS_STATE;
 
 /// Fault model that allows every fault.
