@@ -2,15 +2,18 @@
 
 use std::collections::BTreeMap;
 
-use netsplit::Span;
 use netsplit::plural::counted;
+use netsplit::{Span, Time};
 
 use super::report::{Case, Finished};
+use super::wire::Course;
 
 #[derive(Default)]
 pub(crate) struct Rehearsal {
     /// The tests of the first run and of the second, by name, each with its place in the report.
     runs: [BTreeMap<String, (usize, Case)>; 2],
+    /// The requests of those runs.
+    courses: [Course; 2],
     /// The time of the longer of those runs.
     pub(crate) took: Span,
     /// A test that passes alone, and fails while the suite runs twice at once.
@@ -34,6 +37,11 @@ impl Rehearsal {
                 .map(|run| run.ended.since(run.started))
                 .max()
                 .unwrap_or_default(),
+            courses: [0, 1].map(|number| {
+                runs.get(number)
+                    .map(|run| run.wire.course(Time::NEVER))
+                    .unwrap_or_default()
+            }),
             collides: None,
         };
         let mut together = runs.iter().skip(2).flat_map(|run| &run.cases);
@@ -60,6 +68,10 @@ impl Rehearsal {
     /// A test in the run that stands for that with this number, and its place in the report.
     pub(crate) fn case(&self, number: usize, name: &str) -> Option<&(usize, Case)> {
         self.runs[number.min(1)].get(name)
+    }
+
+    pub(crate) fn course(&self, number: usize) -> &Course {
+        &self.courses[number.min(1)]
     }
 
     /// Whether a test fails without faults in the run with this number.

@@ -283,7 +283,8 @@ impl Schedule {
         hangs: bool,
         read: impl FnOnce(Span) -> Vec<Case>,
     ) -> Option<Finished> {
-        let ended = self.wire(node, now)?.1;
+        let (wire, ended) = self.wire(node, now)?;
+        wire.end_lookup(ended);
         let Running {
             number,
             started,

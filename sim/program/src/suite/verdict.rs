@@ -195,7 +195,7 @@ impl Policy {
             _ if !run.hangs && UNAVAILABLE.is_match(message) => {
                 Verdict::Tolerated("its message says that a service was unavailable")
             }
-            _ if run.wire.has_setback(&outer) => {
+            _ if run.wire.has_setback(&outer, rehearsal.course(run.number)) => {
                 Verdict::Tolerated("one of its requests has failed, and was not repeated")
             }
             _ if run.hangs || run.wire.waits(&outer).is_empty() => Verdict::Wrong,

@@ -14,6 +14,8 @@ use rustc_hash::FxBuildHasher;
 const KEPT_BYTES: usize = 1 << 16;
 /// A client that closes its connection sooner after its last bytes has said goodbye, and has not given up.
 const GOODBYE: Span = Span::millis(10);
+/// The port of a lookup that has failed.
+const NO_PORT: u16 = 0;
 /// A loop that polls is held so many looks before its last, since the cleanup of a test can look like one more.
 const SPARE_LOOKS: usize = 3;
 
@@ -61,7 +63,13 @@ pub(crate) struct Wire {
     /// When its sleeps and timeouts have ended.
     waits: Vec<Time>,
     has_waited: bool,
+    /// Whether the name service has answered, and no connection has followed yet.
+    has_resolved: bool,
 }
+
+/// The requests of HTTP that a run has got answers to, in order. Repetitions and reads in a row count once.
+#[derive(Clone, Default)]
+pub(crate) struct Course(Vec<Kind>);
 
 fn describe(request: &[u8]) -> (Kind, u64) {
     let mut headers = [httparse::EMPTY_HEADER; 100];
@@ -89,11 +97,20 @@ fn is_refusal(response: &[u8]) -> bool {
 
 impl Wire {
     pub(crate) fn on_wait(&mut self, now: Time) {
+        self.end_lookup(now);
         self.waits.push(now);
         self.has_waited = true;
     }
 
+    /// Notes that the suite does something else than to connect. If it has just looked a name up, that name was unknown.
+    pub(crate) fn end_lookup(&mut self, now: Time) {
+        if std::mem::take(&mut self.has_resolved) {
+            self.begin(now, NO_PORT, Outcome::Failed);
+        }
+    }
+
     pub(crate) fn on_connect(&mut self, id: ConnectionId, peer: Option<NodeId>, port: u16) {
+        self.has_resolved = false;
         let connection = Connection {
             peer,
             port,
@@ -159,6 +176,7 @@ impl Wire {
 
     pub(crate) fn on_arrival(&mut self, now: Time, arrival: &Arrival) {
         match arrival {
+            Arrival::Hosts(_) => self.has_resolved = true,
             Arrival::Refused(id) => {
                 if let Some(connection) = self.connections.remove(id) {
                     self.begin(now, connection.port, Outcome::Failed);
@@ -195,8 +213,29 @@ impl Wire {
         }
     }
 
-    /// Whether a request in this time has failed, and was not repeated with success.
-    pub(crate) fn has_setback(&self, during: &RangeInclusive<Time>) -> bool {
+    /// Its course until a time.
+    pub(crate) fn course(&self, until: Time) -> Course {
+        let answered = self
+            .exchanges
+            .iter()
+            .filter(|exchange| exchange.at <= until && exchange.outcome == Outcome::Answered);
+        let mut answered = Vec::from_iter(answered.filter(|exchange| exchange.kind != Kind::Other));
+        answered.dedup_by(|one, other| {
+            one.key == other.key || [one.kind, other.kind] == [Kind::Read; 2]
+        });
+        Course(answered.iter().map(|exchange| exchange.kind).collect())
+    }
+
+    /// Whether a request in this time has failed, and was not repeated with success. A request that was never sent counts as repeated,
+    /// unless the run lacks a write of its `usual` course.
+    pub(crate) fn has_setback(&self, during: &RangeInclusive<Time>, usual: &Course) -> bool {
+        let course = self.course(*during.end());
+        let difference = course
+            .0
+            .iter()
+            .zip(&usual.0)
+            .find(|(own, usual)| own != usual);
+        let lacks_write = difference.is_some_and(|(_, usual)| *usual == Kind::Write);
         let mut repaired = netsplit::SortedSet::new();
         let own = self
             .exchanges
@@ -204,10 +243,17 @@ impl Wire {
             .filter(|exchange| during.contains(&exchange.at));
         own.rev().any(|exchange| match exchange.outcome {
             Outcome::Answered => {
-                repaired.extend([(exchange.port, None), (exchange.port, exchange.key)]);
+                repaired.extend([
+                    (NO_PORT, None),
+                    (exchange.port, None),
+                    (exchange.port, exchange.key),
+                ]);
                 false
             }
-            Outcome::Failed => !repaired.contains(&(exchange.port, exchange.key)),
+            Outcome::Failed => {
+                exchange.key.is_none() && lacks_write
+                    || !repaired.contains(&(exchange.port, exchange.key))
+            }
             Outcome::Open => false,
         })
     }
@@ -286,9 +332,26 @@ mod tests {
 
     #[test]
     fn error_is_a_setback_unless_its_request_is_repeated_with_success() {
-        assert!(wire("POST /a 503, GET /a 200").has_setback(&ALWAYS));
-        assert!(wire("POST /a 201, POST /a 500").has_setback(&ALWAYS));
-        assert!(!wire("POST /a 503, wait, POST /a 201, GET /a 404").has_setback(&ALWAYS));
+        assert!(wire("POST /a 503, GET /a 200").has_setback(&ALWAYS, &Course::default()));
+        assert!(wire("POST /a 201, POST /a 500").has_setback(&ALWAYS, &Course::default()));
+        assert!(
+            !wire("POST /a 503, wait, POST /a 201, GET /a 404")
+                .has_setback(&ALWAYS, &Course::default())
+        );
+    }
+
+    #[test]
+    fn refused_connection_is_a_setback_if_a_write_is_missing() {
+        let usual = wire("POST /a 201, POST /b 201, GET /b 200").course(Time::NEVER);
+        let with_second_refused = |steps| {
+            let mut wire = wire(steps);
+            wire.exchanges[1].key = None;
+            wire.has_setback(&ALWAYS, &usual)
+        };
+        assert!(with_second_refused("POST /a 201, POST /b 500, GET /b 404"));
+        assert!(!with_second_refused(
+            "POST /a 201, POST /b 500, POST /b 201, GET /b 404"
+        ));
     }
 
     #[test]

@@ -2,8 +2,8 @@
 
 use netsplit::plural::counted;
 use netsplit::{Counterexample, NodeId, Span, counterexample};
-use netsplit_testbed::run::claims::{ClaimKind, Claims, Evidence};
-use netsplit_testbed::run::tested::{Properties, PropertyKind, TEST_PREFIX};
+use netsplit_testbed::run::claims::{ClaimKind, Claims, Evidence, TEST_PREFIX};
+use netsplit_testbed::run::tested::{Properties, PropertyKind};
 use netsplit_testbed::scenario::Setup;
 use netsplit_testbed::world::director::Order;
 

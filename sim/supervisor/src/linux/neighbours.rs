@@ -20,6 +20,8 @@ pub(crate) struct Neighbours {
     pub(super) are_watching: bool,
     /// If one waits for a lock: how many shared locks this guest had when it last looked.
     held_locks: Option<usize>,
+    /// Whether it has given up such a lock in this step.
+    pub(super) owes_turn: bool,
     /// Whether it has mapped a shared file, in which a futex may lie.
     share_memory: bool,
 }
@@ -50,6 +52,7 @@ impl Machine {
                 locks: others().flat_map(|peer| &peer.locks).cloned().collect(),
                 are_watching: others().any(|peer| !peer.watched.is_empty()),
                 held_locks: others().any(|peer| peer.waits_for_lock).then(held_locks),
+                owes_turn: false,
                 ..self.neighbours
             };
             let own = peers.guests.entry(number).or_default();
@@ -169,6 +172,7 @@ impl Machine {
         };
         let held = self.shared_locks().count();
         self.neighbours.held_locks = Some(held);
+        self.neighbours.owes_turn |= held < before;
         held < before
     }
 }

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Verdict;
 use crate::name::Name;
-pub use crate::setup::{CONTROLS, SETUP, WORKLOAD};
+pub use crate::setup::{CONTROLS, SETUP, TEST_PREFIX, WORKLOAD};
 
 /// A generated fault may miss by chance. A kind that has had no effect in so many scenarios does not affect the system.
 const FAIR_CHANCES: u64 = 3;

@@ -10,7 +10,7 @@ use netsplit::{Allowed, Membership, OpKind, Violation};
 
 pub(super) use self::count::{operations, steps};
 pub use self::evidence::Scope;
-pub use self::properties::{ASSERTION_PREFIX, Properties, Property, PropertyKind, TEST_PREFIX};
+pub use self::properties::{ASSERTION_PREFIX, Properties, Property, PropertyKind};
 use super::claims::Claims;
 use crate::name::Name;
 use crate::setup::DisabledGuarantee;

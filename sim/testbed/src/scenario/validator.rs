@@ -16,9 +16,8 @@ use crate::faults::target::Zones;
 use crate::faults::{FaultLimits, FaultSpec, FindsRemedy, Reader, kinds};
 use crate::name::{Class, Name, texts};
 use crate::setup::OptionalChecks;
-use crate::setup::resources::ClockSetup;
-use crate::setup::resources::NetworkSetup;
-use crate::setup::{CONTROLS, SETTINGS, SETUP, WORKLOAD};
+use crate::setup::resources::{ClockSetup, NetworkSetup};
+use crate::setup::{CONTROLS, SETTINGS, SETUP, TEST_PREFIX, WORKLOAD};
 use crate::world::REWRITE_KEEPS_STATE;
 
 /// Fault model that allows every fault.
@@ -422,7 +421,7 @@ impl<'a> Validator<'a> {
         let checked = |name: &String| {
             // Only a run shows the assertions and the test commands of guests. A wrong name accepts nothing.
             let is_of_guest = name.starts_with("assertion: ")
-                || name.starts_with(crate::run::tested::TEST_PREFIX)
+                || name.starts_with(TEST_PREFIX)
                 || name.contains('/')
                 || name.parse::<NodeId>().is_ok();
             if !(has_guests && is_of_guest) {

@@ -28,6 +28,8 @@ use netsplit_checkers::membership;
 pub const WORKLOAD: &str = "workload";
 /// Name under `untested` of checks that need not notice the controls.
 pub const CONTROLS: &str = "controls";
+/// Under `untested` a test of a suite is called so, with its name behind.
+pub const TEST_PREFIX: &str = "test: ";
 /// Name under `untested` of a harness that never says that it is set up.
 pub const SETUP: &str = "setup";
 

@@ -100,6 +100,7 @@ impl Server {
                         };
                         wire.on_connect(id, run.receiver(self.me, dial, false), to.port());
                     }
+                    Departure::Lookup => wire.end_lookup(now),
                     Departure::Segment(id, segment) => wire.on_sent(now, *id, segment),
                     _ => {}
                 }

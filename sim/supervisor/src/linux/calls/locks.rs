@@ -8,7 +8,7 @@ use nix::libc;
 
 use super::{Answer, DONE, Outcome, has};
 use crate::linux::Machine;
-use crate::linux::clocks::Deadline;
+use crate::linux::clocks::{Deadline, MILLISECOND};
 use crate::linux::failure::{Result, fail};
 use crate::linux::objects::{Kind, ObjectId};
 use crate::linux::peers::SHARED_INODE;
@@ -161,6 +161,11 @@ impl Machine {
                 )),
                 false => fail(Errno::EAGAIN),
             };
+        }
+        // A signal can end the hold that follows an unlock, and another process can take the lock meanwhile.
+        if waits && !unlocks && lock.is_shared() && self.neighbours.owes_turn {
+            let turn = Deadline::at(self.clocks.now + MILLISECOND);
+            return Ok(Outcome::Block(Reason::Lock(self.objects.unlocks), turn));
         }
         // Locks of one owner and kind that touch become one.
         for held in self.objects.locks.iter().filter(|_| !unlocks) {

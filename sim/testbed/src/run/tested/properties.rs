@@ -10,8 +10,6 @@ use crate::run::claims::{ClaimKind, Claims, Evidence};
 
 /// Under `untested` an assertion is called so, with its message behind.
 pub const ASSERTION_PREFIX: &str = "assertion: ";
-/// The same for a test of a suite, with its name behind.
-pub const TEST_PREFIX: &str = "test: ";
 
 /// The table sums up the tests that have passed if there are more.
 const MOST_LISTED_TESTS: usize = 40;
