@@ -12,8 +12,8 @@ use super::wire::Course;
 pub(crate) struct Rehearsal {
     /// The tests of the first run and of the second, by name, each with its place in the report.
     runs: [BTreeMap<String, (usize, Case)>; 2],
-    /// The requests of those runs.
-    courses: [Course; 2],
+    /// Those runs as they have ended.
+    finished: Vec<Finished>,
     /// The time of the longer of those runs.
     pub(crate) took: Span,
     /// A test that passes alone, and fails while the suite runs twice at once.
@@ -37,11 +37,7 @@ impl Rehearsal {
                 .map(|run| run.ended.since(run.started))
                 .max()
                 .unwrap_or_default(),
-            courses: [0, 1].map(|number| {
-                runs.get(number)
-                    .map(|run| run.wire.course(Time::NEVER))
-                    .unwrap_or_default()
-            }),
+            finished: runs.iter().take(2).cloned().collect(),
             collides: None,
         };
         let mut together = runs.iter().skip(2).flat_map(|run| &run.cases);
@@ -70,8 +66,15 @@ impl Rehearsal {
         self.runs[number.min(1)].get(name)
     }
 
-    pub(crate) fn course(&self, number: usize) -> &Course {
-        &self.courses[number.min(1)]
+    /// The run that stands for that with this number.
+    pub(crate) fn run(&self, number: usize) -> Option<&Finished> {
+        self.finished.get(number.min(1))
+    }
+
+    pub(crate) fn course(&self, number: usize) -> Course {
+        let run = self.run(number);
+        run.map(|run| run.wire.course(Time::NEVER))
+            .unwrap_or_default()
     }
 
     /// Whether a test fails without faults in the run with this number.

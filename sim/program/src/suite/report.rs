@@ -52,6 +52,14 @@ pub(crate) struct Finished {
     pub(crate) wire: Wire,
 }
 
+impl Finished {
+    /// A test of another run, if it has failed in this one.
+    pub(crate) fn failure_of(&self, case: &Case) -> Option<&Case> {
+        let mut cases = self.cases.iter();
+        cases.find(|own| own.name == case.name && own.failure.is_some())
+    }
+}
+
 impl Case {
     /// Its message for a report, with each line on a new one. Of the output of a whole run that is the first failure, or
     /// else the end.

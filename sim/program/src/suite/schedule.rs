@@ -26,9 +26,26 @@ pub(crate) enum Plan {
     Count(usize),
     /// One that is killed after so many requests, and then a whole one.
     Interrupted(usize),
+    /// One after another. The run with this number stands still for this time after each request in this range, while its clock goes on.
+    Slow(usize, [usize; 2], Span),
     /// As in a test, but the run with this number stands still from the first time on. The faults end at the second time, and the run goes on
     /// when the system has had all its time to recover.
     Patient(usize, [Time; 2]),
+}
+
+impl Plan {
+    /// Whether a trial is over when this run has ended.
+    pub(crate) fn ends_with(self, run: &Finished) -> bool {
+        match self {
+            Plan::Patient(number, _) | Plan::Slow(number, ..) => number == run.number,
+            Plan::Interrupted(_) => run.number == 1,
+            _ => run.hangs,
+        }
+    }
+
+    fn has_faults(self) -> bool {
+        matches!(self, Plan::Test | Plan::Control | Plan::Patient(..))
+    }
 }
 
 /// A run of the suite that has not ended.
@@ -65,6 +82,8 @@ pub(crate) struct Schedule {
     calm_since: Option<Time>,
     retry: Span,
     hold: Hold,
+    /// How many requests a slow run has made, and when it goes on after the last.
+    slowed: (usize, Time),
     is_done: bool,
     longest_gap: Span,
     overlaps: bool,
@@ -95,6 +114,7 @@ impl Schedule {
             calm_since: None,
             retry: FIRST_RETRY,
             hold: Hold::Ahead,
+            slowed: (0, Time::ZERO),
             is_done: false,
             longest_gap: LONGEST_GAPS
                 [choices.next_draw().below(LONGEST_GAPS.len() as u64) as usize],
@@ -130,7 +150,7 @@ impl Schedule {
             return;
         }
         let faults_last = match self.plan {
-            Plan::Rehearsal | Plan::Count(_) | Plan::Interrupted(_) => true,
+            plan if !plan.has_faults() => true,
             Plan::Patient(_, [_, end]) if now >= end => false,
             _ => stage == Stage::Driving,
         };
@@ -152,8 +172,8 @@ impl Schedule {
                 self.lanes[0].due = (!self.is_done).then_some(now);
                 self.lanes[1].due = (self.started == 2).then_some(now);
             }
-            Plan::Interrupted(_) if is_idle => self.lanes[0].due = Some(now),
-            Plan::Rehearsal | Plan::Interrupted(_) => {}
+            Plan::Interrupted(_) | Plan::Slow(..) if is_idle => self.lanes[0].due = Some(now),
+            Plan::Rehearsal | Plan::Interrupted(_) | Plan::Slow(..) => {}
             Plan::Count(runs) if self.started >= runs => self.is_done = is_idle,
             _ if !self.rehearsal.repeats() && !is_first => self.is_done = is_idle,
             // The only run begins where faults are likely.
@@ -220,8 +240,17 @@ impl Schedule {
         matches!((self.plan, running), (Plan::Patient(number, _), Some(running)) if running.number == number)
     }
 
-    /// Whether the guest of a node stands still, and its clock with it.
+    /// Whether the guest of a node stands still.
     pub(crate) fn is_held(&mut self, node: NodeId, now: Time) -> bool {
+        if let Plan::Slow(number, [first, end], delay) = self.plan {
+            let running = self.lane(node).running.as_ref();
+            let running = running.filter(|running| running.number == number);
+            let requests = running.map_or(0, |running| running.wire.requests().min(end));
+            if requests > first.max(self.slowed.0) {
+                self.slowed = (requests, now + delay);
+            }
+            return now < self.slowed.1;
+        }
         let is_chosen = self.is_chosen(node);
         if let (Plan::Patient(_, [from, _]), Hold::Ahead) = (self.plan, self.hold)
             && is_chosen
@@ -261,7 +290,7 @@ impl Schedule {
     /// Whether the run on a node has had that time.
     pub(crate) fn hangs(&mut self, node: NodeId, now: Time) -> bool {
         let calm_since = match self.plan {
-            Plan::Rehearsal | Plan::Count(_) | Plan::Interrupted(_) => Some(Time::ZERO),
+            plan if !plan.has_faults() => Some(self.slowed.1),
             _ => self.calm_since,
         };
         let limit = self.limit() + self.lag(node, now);

@@ -11,6 +11,7 @@ use regex_lite::Regex;
 use super::options::{Counts, Test};
 use super::rehearsal::Rehearsal;
 use super::report::{Case, Finished};
+use super::schedule::Plan;
 
 /// The words with which the clients of common protocols say that a server did not serve. A bare number such as 500 may be an amount.
 static UNAVAILABLE: LazyLock<Regex> = LazyLock::new(|| {
@@ -155,6 +156,30 @@ pub(crate) fn period(case: &Case, run: &Finished, rehearsal: &Rehearsal) -> [Tim
     }
 }
 
+/// The trial without faults in which a test is as slow as it was in this run; none if nothing has delayed it.
+pub(crate) fn slow_plan(case: &Case, run: &Finished, rehearsal: &Rehearsal) -> Option<Plan> {
+    let (calm, (_, usual)) = rehearsal
+        .run(run.number)
+        .zip(rehearsal.case(run.number, &case.name))?;
+    let (own, usual) = (window(case, run, rehearsal), window(usual, calm, rehearsal));
+    let delay = run.wire.longest_delay(&own.outer);
+    let requests = calm.wire.requests_in(&usual.outer);
+    // Rounding lets the scenarios of a sweep share their trials.
+    let rounded = Span::millis((delay.as_nanos() / 1_000_000).next_power_of_two());
+    (delay > calm.wire.longest_delay(&usual.outer) + ROUNDING).then_some(Plan::Slow(
+        calm.number,
+        [requests.start, requests.end],
+        rounded,
+    ))
+}
+
+fn matches(patterns: &[Regex], case: &Case) -> bool {
+    let message = case.failure.as_deref().unwrap_or_default();
+    patterns
+        .iter()
+        .any(|pattern| pattern.is_match(&case.name) || pattern.is_match(message))
+}
+
 impl Policy {
     /// The error has the key of a wrong pattern, and what would be right.
     pub(crate) fn new(options: &Test) -> Result<Policy, (&'static str, String)> {
@@ -172,22 +197,22 @@ impl Policy {
         })
     }
 
+    /// Whether the user has chosen that this failure counts.
+    pub(crate) fn always_counts(&self, case: &Case) -> bool {
+        self.counts == Counts::All || matches(&self.convicting, case)
+    }
+
     /// Judges a test that has failed in a run before the system had to be well again.
     pub(crate) fn judge(&self, case: &Case, run: &Finished, rehearsal: &Rehearsal) -> Verdict {
         let message = case.failure.as_deref().unwrap_or_default();
-        let matches = |patterns: &[Regex]| {
-            patterns
-                .iter()
-                .any(|pattern| pattern.is_match(&case.name) || pattern.is_match(message))
-        };
         let Window {
             outer,
             earliest_end,
             is_exact,
         } = window(case, run, rehearsal);
         match self.counts {
-            _ if matches(&self.convicting) => Verdict::Wrong,
-            _ if matches(&self.tolerated) => {
+            _ if matches(&self.convicting, case) => Verdict::Wrong,
+            _ if matches(&self.tolerated, case) => {
                 Verdict::Tolerated("a pattern under `tolerated` matches it")
             }
             Counts::All => Verdict::Wrong,
@@ -195,7 +220,7 @@ impl Policy {
             _ if !run.hangs && UNAVAILABLE.is_match(message) => {
                 Verdict::Tolerated("its message says that a service was unavailable")
             }
-            _ if run.wire.has_setback(&outer, rehearsal.course(run.number)) => {
+            _ if run.wire.has_setback(&outer, &rehearsal.course(run.number)) => {
                 Verdict::Tolerated("one of its requests has failed, and was not repeated")
             }
             _ if run.hangs || run.wire.waits(&outer).is_empty() => Verdict::Wrong,

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 use std::hash::BuildHasher;
-use std::ops::RangeInclusive;
+use std::ops::{Range, RangeInclusive};
 
 use netsplit::{NodeId, Span, Time};
 use netsplit_supervisor::{Arrival, ConnectionId, Segment};
@@ -18,6 +18,8 @@ const GOODBYE: Span = Span::millis(10);
 const NO_PORT: u16 = 0;
 /// A loop that polls is held so many looks before its last, since the cleanup of a test can look like one more.
 const SPARE_LOOKS: usize = 3;
+/// A read that takes so long may have waited in the server, as a long poll or `BLPOP` does.
+const BLOCKING: Span = Span::millis(250);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Outcome {
@@ -29,7 +31,8 @@ enum Outcome {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Kind {
     Read,
-    Write,
+    /// It has a hash of its method and its path, without the parts that have a digit.
+    Write(u64),
     /// It is not HTTP.
     Other,
 }
@@ -38,6 +41,7 @@ enum Kind {
 #[derive(Clone)]
 struct Exchange {
     at: Time,
+    ended: Time,
     port: u16,
     /// A hash of the request. That of HTTP leaves out the headers, which a retry may change.
     key: Option<u64>,
@@ -71,15 +75,34 @@ pub(crate) struct Wire {
 #[derive(Clone, Default)]
 pub(crate) struct Course(Vec<Kind>);
 
+impl Kind {
+    fn is_write(self) -> bool {
+        matches!(self, Kind::Write(_))
+    }
+}
+
+impl Course {
+    /// Whether it lacks a write of the `usual` course, or looks the same as if it lacked the one at `place`.
+    fn may_lack_write(&self, usual: &Course, place: usize) -> bool {
+        let mut pairs = self.0.iter().zip(&usual.0);
+        let difference = pairs.find(|(own, usual)| own != usual);
+        let rest = self.0.get(place..).unwrap_or_default();
+        difference.is_some_and(|(_, usual)| usual.is_write())
+            || matches!(usual.0.get(place..), Some([Kind::Write(_), later @ ..]) if later.starts_with(rest))
+    }
+}
+
 fn describe(request: &[u8]) -> (Kind, u64) {
     let mut headers = [httparse::EMPTY_HEADER; 100];
     let mut parsed = httparse::Request::new(&mut headers);
     let Ok(httparse::Status::Complete(head)) = parsed.parse(request) else {
         return (Kind::Other, FxBuildHasher.hash_one(request));
     };
+    let parts = parsed.path.unwrap_or_default().split(['/', '?', '&']);
+    let route = Vec::from_iter(parts.filter(|part| !part.contains(|c: char| c.is_ascii_digit())));
     let kind = match parsed.method {
         Some("GET" | "HEAD") => Kind::Read,
-        _ => Kind::Write,
+        method => Kind::Write(FxBuildHasher.hash_one((method, route))),
     };
     (
         kind,
@@ -123,6 +146,7 @@ impl Wire {
     fn begin(&mut self, now: Time, port: u16, outcome: Outcome) -> usize {
         self.exchanges.push(Exchange {
             at: now,
+            ended: now,
             port,
             key: None,
             kind: Kind::Other,
@@ -133,16 +157,18 @@ impl Wire {
     }
 
     /// Ends the open exchange of a connection, if it has one.
-    fn end(&mut self, id: ConnectionId, outcome: Outcome) -> Option<()> {
+    fn end(&mut self, now: Time, id: ConnectionId, outcome: Outcome) -> Option<()> {
         let connection = self.connections.get_mut(&id)?;
         let (index, request) = connection.open.take()?;
         let (exchange, (kind, key)) = (&mut self.exchanges[index], describe(&request));
         (exchange.kind, exchange.key, exchange.outcome) = (kind, Some(key), outcome);
+        exchange.ended = now;
         connection.is_http |= kind != Kind::Other;
         // A loop may poll without a sleep, or with one that is too short to be reported.
-        if let [.., before, own] = &mut self.exchanges[..=index]
-            && before.key == own.key
-            && kind != Kind::Write
+        let repeats = index > 0 && self.exchanges[index - 1].key == Some(key);
+        let own = &mut self.exchanges[index];
+        if (repeats || now >= own.at + BLOCKING)
+            && !kind.is_write()
             && !std::mem::replace(&mut own.is_look, true)
         {
             let place = self.waits.partition_point(|wait| *wait <= own.at);
@@ -168,7 +194,7 @@ impl Wire {
         self.connections.insert(id, connection);
         if matches!(segment, Segment::Close | Segment::Reset) {
             if since.is_some_and(|since| now >= since + GOODBYE) {
-                self.end(id, Outcome::Failed);
+                self.end(now, id, Outcome::Failed);
             }
             self.connections.remove(&id);
         }
@@ -188,10 +214,10 @@ impl Wire {
                 } else {
                     Outcome::Answered
                 };
-                self.end(*id, outcome);
+                self.end(now, *id, outcome);
             }
             Arrival::Segment(id, Segment::Finish | Segment::Close | Segment::Reset) => {
-                self.end(*id, Outcome::Failed);
+                self.end(now, *id, Outcome::Failed);
                 self.connections.remove(id);
             }
             _ => {}
@@ -206,7 +232,7 @@ impl Wire {
             .filter(|(_, connection)| connection.peer == Some(server));
         for (id, port, is_http) in Vec::from_iter(own.map(|(id, own)| (*id, own.port, own.is_http)))
         {
-            if self.end(id, Outcome::Failed).is_none() && !is_http {
+            if self.end(now, id, Outcome::Failed).is_none() && !is_http {
                 self.begin(now, port, Outcome::Failed);
             }
             self.connections.remove(&id);
@@ -227,15 +253,10 @@ impl Wire {
     }
 
     /// Whether a request in this time has failed, and was not repeated with success. A request that was never sent counts as repeated,
-    /// unless the run lacks a write of its `usual` course.
+    /// unless the run may lack a write of its `usual` course.
     pub(crate) fn has_setback(&self, during: &RangeInclusive<Time>, usual: &Course) -> bool {
         let course = self.course(*during.end());
-        let difference = course
-            .0
-            .iter()
-            .zip(&usual.0)
-            .find(|(own, usual)| own != usual);
-        let lacks_write = difference.is_some_and(|(_, usual)| *usual == Kind::Write);
+        let lacks_write = |at: Time| course.may_lack_write(usual, self.course(at).0.len());
         let mut repaired = netsplit::SortedSet::new();
         let own = self
             .exchanges
@@ -251,7 +272,7 @@ impl Wire {
                 false
             }
             Outcome::Failed => {
-                exchange.key.is_none() && lacks_write
+                exchange.key.is_none() && lacks_write(exchange.at)
                     || !repaired.contains(&(exchange.port, exchange.key))
             }
             Outcome::Open => false,
@@ -260,6 +281,28 @@ impl Wire {
 
     pub(crate) fn requests(&self) -> usize {
         self.exchanges.len()
+    }
+
+    /// The numbers of the requests in this time.
+    pub(crate) fn requests_in(&self, during: &RangeInclusive<Time>) -> Range<usize> {
+        let all = &self.exchanges;
+        all.partition_point(|exchange| exchange.at < *during.start())
+            ..all.partition_point(|exchange| exchange.at <= *during.end())
+    }
+
+    /// The longest time from a request in this time to its answer, or to that of its repetition.
+    pub(crate) fn longest_delay(&self, during: &RangeInclusive<Time>) -> Span {
+        let mut answered = Time::ZERO;
+        let delays = self.exchanges[self.requests_in(during)]
+            .iter()
+            .rev()
+            .map(|exchange| {
+                if exchange.outcome == Outcome::Answered {
+                    answered = exchange.ended;
+                }
+                answered.since(exchange.at.min(answered))
+            });
+        delays.max().unwrap_or_default()
     }
 
     /// How many requests have come before the first that failed, if one did.
@@ -293,7 +336,7 @@ impl Wire {
                 .any(|earlier| earlier.key == own[*look].key)
         };
         let mut since_wait = own.iter().skip_while(|exchange| exchange.at < last_wait);
-        let reads_own_write = since_wait.any(|exchange| exchange.kind == Kind::Write)
+        let reads_own_write = since_wait.any(|exchange| exchange.kind.is_write())
             && since_wait.any(|exchange| exchange.kind == Kind::Read);
         let look = match looks[..] {
             [] => return Some(waits[waits.len() / 2]),
@@ -352,6 +395,31 @@ mod tests {
         assert!(!with_second_refused(
             "POST /a 201, POST /b 500, POST /b 201, GET /b 404"
         ));
+    }
+
+    #[test]
+    fn next_write_is_not_taken_for_the_repetition_of_a_refused_one() {
+        let with_first_refused = |steps, usual| {
+            let (mut own, usual) = (wire(steps), wire(usual).course(Time::NEVER));
+            own.exchanges[0].key = None;
+            own.has_setback(&ALWAYS, &usual)
+        };
+        let (unlike, alike) = ("POST /a/1 201, POST /b 200", "POST /a/1 201, POST /a/2 201");
+        assert!(with_first_refused("POST /a/7 500, POST /b 404", unlike));
+        assert!(with_first_refused("POST /a/7 500, POST /a/8 201", alike));
+        let retried = "POST /a/7 500, POST /a/7 201, POST /b 404";
+        assert!(!with_first_refused(retried, unlike));
+    }
+
+    #[test]
+    fn read_that_blocks_in_the_server_is_a_wait() {
+        let (mut wire, sent) = (wire("POST /a 201"), Time::ZERO + Span::secs(1));
+        wire.on_connect(1, None, 6379);
+        wire.on_sent(sent, 1, &Segment::Data("BLPOP done 2".into()));
+        let nothing = Arrival::Segment(1, Segment::Data("*-1".into()));
+        wire.on_arrival(sent + Span::secs(2), &nothing);
+        assert_eq!(wire.last_chance(&ALWAYS), Some(sent));
+        assert_eq!(wire.longest_delay(&ALWAYS), Span::secs(2));
     }
 
     #[test]

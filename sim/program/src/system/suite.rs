@@ -16,7 +16,7 @@ use crate::output::trace_note;
 use crate::suite::rehearsal::Rehearsal;
 use crate::suite::report::{Case, Finished};
 use crate::suite::schedule::{Plan, Schedule};
-use crate::suite::verdict::{Verdict, first_failure, period};
+use crate::suite::verdict::{Verdict, first_failure, period, slow_plan};
 
 /// So many interrupted runs of a suite are repeated without faults, to explain a failure.
 const MOST_INTERRUPTIONS: usize = 6;
@@ -97,11 +97,7 @@ impl Run {
             counted(all, "test")
         ));
         if let Aim::Suite(plan) = self.aim {
-            let is_over = match plan {
-                Plan::Patient(number, _) => number == finished.number,
-                Plan::Interrupted(_) => finished.number == 1,
-                _ => finished.hangs,
-            };
+            let is_over = plan.ends_with(&finished);
             self.suite_runs.push(finished);
             if is_over {
                 self.end_trial(Span::ZERO);
@@ -172,19 +168,7 @@ impl Run {
             Verdict::Impatient(moment) => {
                 let plan = Plan::Patient(run.number, [moment, run.ended]);
                 let again = suite_trials::patient_run((&self.source, self.seed), plan);
-                let fails = |again: &Finished| {
-                    let same = again
-                        .cases
-                        .iter()
-                        .find(|own| own.name == case.name && own.failure.is_some());
-                    same.is_some_and(|same| {
-                        !matches!(
-                            self.system.policy.judge(same, again, rehearsal),
-                            Verdict::Tolerated(_)
-                        )
-                    })
-                };
-                if !again.as_ref().is_some_and(fails) {
+                if !again.is_some_and(|again| self.fails_again(case, &again, rehearsal)) {
                     return Err("the system was only late");
                 }
                 format!("fails, and does so even if it waits until {recovery} after the faults")
@@ -193,6 +177,7 @@ impl Run {
         if !self.is_control() {
             self.compare_with_calm(case, run)?;
             self.compare_with_interrupted(case, run, rehearsal)?;
+            self.compare_with_slow(case, run, rehearsal)?;
         }
         let company = if run.had_company {
             ", beside a second run of the suite"
@@ -202,6 +187,31 @@ impl Run {
         let ([from, to], (line, others)) = (period(case, run, rehearsal), case.headline());
         let evidence = counterexample!(FailedTest, [], "{subject} {what}: {line}");
         Ok(evidence.quoting(&format!("{others}\n  it ran from {from} to {to}{company}")))
+    }
+
+    /// Whether a test also fails in this run of a trial, and not only because a service was unavailable.
+    fn fails_again(&self, case: &Case, again: &Finished, rehearsal: &Rehearsal) -> bool {
+        let policy = &self.system.policy;
+        again.failure_of(case).is_some_and(|same| {
+            !matches!(policy.judge(same, again, rehearsal), Verdict::Tolerated(_))
+        })
+    }
+
+    /// Acquits the system if a fault has delayed the test, and a mere delay is enough to fail it.
+    fn compare_with_slow(
+        &self,
+        case: &Case,
+        run: &Finished,
+        rehearsal: &Rehearsal,
+    ) -> Result<(), &'static str> {
+        let is_chosen = run.is_decisive || self.system.policy.always_counts(case);
+        let plan = slow_plan(case, run, rehearsal).filter(|_| !is_chosen);
+        match plan.and_then(|plan| suite_trials::last_run(&self.source, plan)) {
+            Some(slow) if self.fails_again(case, &slow, rehearsal) => {
+                Err("it tests a time limit, and a fault has delayed it")
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Acquits the system if the test also fails in as many runs of the suite without faults.
@@ -244,8 +254,10 @@ impl Run {
         // The request that failed may have been carried out.
         let first = self.interruptions.iter().take(MOST_INTERRUPTIONS);
         let mut points = first.flat_map(|requests| [*requests, requests + 1]);
-        let fails_after =
-            |requests| suite_trials::failures_after(&self.source, requests).contains(&case.name);
+        let fails_after = |requests| {
+            let second = suite_trials::last_run(&self.source, Plan::Interrupted(requests));
+            second.is_some_and(|second| second.failure_of(case).is_some())
+        };
         if rehearsal.overlaps() || !points.any(fails_after) {
             return Ok(());
         }

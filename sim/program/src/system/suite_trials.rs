@@ -93,11 +93,8 @@ pub(super) fn rehearsal(source: &Source) -> Result<Arc<Rehearsal>, Lack> {
 
 /// The run of the suite that a patient plan holds; none if it has not ended.
 pub(super) fn patient_run((source, seed): (&Source, u64), plan: Plan) -> Option<Finished> {
-    let Plan::Patient(number, _) = plan else {
-        return None;
-    };
     let trial = apart(|| make(source, seed, plan)).ok()?;
-    trial.runs.into_iter().find(|run| run.number == number)
+    trial.runs.into_iter().find(|run| plan.ends_with(run))
 }
 
 /// At least so many runs of the suite under this seed, without faults. The candidates of a shrinking share them.
@@ -126,20 +123,15 @@ pub(super) fn calm_runs((source, seed): (&Source, u64), count: usize) -> Arc<Vec
         .unwrap_or_default()
 }
 
-/// The tests that fail without faults after a run of the suite was killed that had made so many requests.
-pub(super) fn failures_after(source: &Source, requests: usize) -> Vec<String> {
-    static KNOWN: Trials<Vec<String>> = Trials::new();
-    let trial = |source: &Source| {
-        let second = make(source, 0, Plan::Interrupted(requests))?
-            .runs
-            .into_iter()
-            .skip(1);
-        let failed = second
-            .flat_map(|run| run.cases)
-            .filter(|case| case.failure.is_some());
-        Ok(failed.map(|case| case.name).collect())
+/// The last run of a plan without faults; none if it has not ended.
+pub(super) fn last_run(source: &Source, plan: Plan) -> Option<Finished> {
+    static KNOWN: Trials<Option<Finished>> = Trials::new();
+    let source = at_rest(source).ok()?;
+    let trial = || {
+        let mut runs = make(&source, 0, plan)?.runs.into_iter();
+        Ok(runs.find(|run| plan.ends_with(run)))
     };
-    let known =
-        |source: Source| KNOWN.result(format!("{requests}\n{}", source.text), || trial(&source));
-    at_rest(source).and_then(known).unwrap_or_default()
+    KNOWN
+        .result(format!("{plan:?}\n{}", source.text), trial)
+        .ok()?
 }

@@ -161,6 +161,20 @@ fn test(name: &str) -> Result<(), String> {
                 "there is no such job",
             )
         }
+        "ignores_a_write" => {
+            let _ = ask(&post);
+            sleep(WORK);
+            require(get(&post).is_err(), "the job was created twice")
+        }
+        "has_time_limit" => {
+            for _ in 0..5 {
+                let since = Instant::now();
+                get("POST /count")?;
+                require(since.elapsed() < WORK, "the API is slow")?;
+                sleep(WORK);
+            }
+            Ok(())
+        }
         "counts" => {
             let before = get("GET /count")?.parse::<usize>().unwrap_or_default();
             get(&post)?;

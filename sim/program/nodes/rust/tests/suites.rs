@@ -96,6 +96,16 @@ fn refused_connection_is_told_from_a_wrong_answer() {
     );
 }
 
+fn test_that_ignores_a_refused_write_or_has_a_time_limit_convicts_nobody() {
+    let excuse = |test, fault, why| {
+        application("", test, fault, "").expect("replay test.toml --trace", 0, &[why]);
+    };
+    excuse("ignores_a_write", "{ at = '0s', for = '200ms', crash = 'api' }", "was not repeated: the job was created twice");
+    let pause = "{ at = '1s', for = '2s', pause = 'api' }";
+    excuse("has_time_limit", pause, "it tests a time limit");
+    application("", "has_time_limit", pause, "test.counts = 'all'").expect(RUN, 1, &["the API is slow"]);
+}
+
 fn user_chooses_which_failures_count() {
     let late = |choice| application("", "polls", WORKER_IS_AWAY, choice);
     late("test.counts = 'all'").expect(RUN, 1, &["the test `polls` fails"]);
@@ -232,6 +242,7 @@ pub(crate) fn all() -> Vec<Trial> {
         service_that_ends_by_itself_is_the_suite_and_a_correct_system_passes,
         late_system_is_told_from_one_that_loses_a_job,
         refused_connection_is_told_from_a_wrong_answer,
+        test_that_ignores_a_refused_write_or_has_a_time_limit_convicts_nobody,
         user_chooses_which_failures_count,
         test_that_still_fails_after_the_faults_always_counts,
         connections_of_the_tests_are_struck_only_on_request,
