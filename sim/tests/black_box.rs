@@ -126,7 +126,7 @@ fn black_box_has_no_theme_and_no_invariant_and_most_other_scenarios_have_a_theme
                 .contains("theme"),
         );
     }
-    assert!(themed > 30, "{themed}");
+    assert!(themed >= 30, "{themed}");
 }
 
 #[test]

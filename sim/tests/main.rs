@@ -46,6 +46,7 @@ mod model_check;
 mod node_classes;
 mod option_warnings;
 mod outputs;
+mod points;
 mod properties;
 mod quorum_accounting;
 mod quorum_register;

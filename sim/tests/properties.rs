@@ -45,9 +45,10 @@ const RAFT_FAULTS: &[&str] = &[
 ];
 
 /// Raft does not survive a lying fsync, and uses neither streams nor the name service.
-const NOT_FOR_RAFT: [&str; 5] = [
+const NOT_FOR_RAFT: [&str; 6] = [
     "lying_fsync",
     "reset_streams",
+    "lose_reply",
     "stall_streams",
     "dns_remove",
     "dns_fault",

@@ -219,9 +219,11 @@ fn generated_scenarios_of_version_5_have_the_rules_against_older_states() {
 fn generated_faults_of_streams_name_clients_only_if_they_open_them() {
     let has = |mode: &dyn AnyMode, side: &str| {
         let mut drawn = (0..200).map(|seed| mode.draw(seed, None).expect("it is drawn").text);
-        // A clog delays datagrams too.
+        // A clog delays datagrams too, and a point names the receiver of any message.
         let names = |line: &str| {
-            !line.starts_with("clog") && line.contains(&format!("{side} = \"clients\""))
+            !line.starts_with("clog")
+                && !line.starts_with("after")
+                && line.contains(&format!("{side} = \"clients\""))
         };
         drawn.any(|text| text.lines().any(names))
     };

@@ -76,10 +76,15 @@ pub struct Extras<M: Mode> {
     /// Shortens a message of a stream to so many bytes. With it and [`has_kernel`](Self::has_kernel), a stream that breaks can end after
     /// any byte. Default none: it ends between two messages.
     pub truncate: Option<fn(&mut M::Message, usize)>,
+    /// With [`has_kernel`](Self::has_kernel), the bytes of a message that has any, and the port to which a datagram goes, or else 0.
+    pub payload: Payload<M::Message>,
     /// Lets a fork of a run clone the processes and the invariants: `Some(Cloning::CLONE)`. That makes `replay --when` faster.
     /// Default none: a fork repeats the run from its start.
     pub cloning: Option<Cloning<M>>,
 }
+
+/// See [`Extras::payload`].
+type Payload<Message> = fn(&Message) -> Option<(&[u8], u16)>;
 
 /// The functions that clone the state of a mode, for [`Extras::cloning`].
 ///
@@ -156,6 +161,7 @@ impl<M: Mode> Extras<M> {
         has_kernel: false,
         damage: None,
         truncate: None,
+        payload: |_| None,
         cloning: None,
     };
 }

@@ -1,6 +1,6 @@
 //! The machine of a process that hosts a real program.
 
-use crate::{DiskError, FlushId, StreamId};
+use crate::{DiskError, FlushId, StreamId, Time};
 
 /// What a process needs to know of its machine to play the operating system. See [`crate::Extras::hosts_programs`].
 ///
@@ -26,6 +26,8 @@ pub struct Host {
     pub version: u32,
     /// While its name service is stale: how many [`MachineEvent::NewAddress`] of all machines that knows of.
     pub known_moves: Option<usize>,
+    /// While any fault of the run lasts: when one has last begun or ended.
+    pub steady_since: Option<Time>,
 }
 
 /// What happens to the machine of a process that plays the operating system. See [`crate::Extras::has_kernel`].
@@ -54,10 +56,29 @@ pub enum MachineEvent {
 }
 
 /// What a process does with its files, as faults can wait for it. See [`crate::Extras::has_kernel`].
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub enum FileEvent {
-    /// It has renamed a file.
-    Rename,
-    /// It has begun a sync of the file with this number.
-    Sync(u64),
+    /// It has written to the file with this path.
+    Write(String),
+    /// It has created, removed or resized that file.
+    Change(String),
+    /// It has given a file this name.
+    Rename(String),
+    /// It has begun a sync of that file or directory.
+    Sync(String),
+    /// It has got a [`FileError`].
+    Error,
+}
+
+/// What fails on some files of a machine.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub enum FileError {
+    /// What needs space.
+    Full,
+    /// Every change.
+    Write,
+    /// A sync.
+    Sync,
+    /// A read.
+    Read,
 }

@@ -93,7 +93,9 @@ pub struct Outbox<P: Protocol> {
     client_count: u32,
     host: Host,
     undelivered: Vec<(StreamId, u32)>,
-    file_events: Vec<crate::FileEvent>,
+    file_events: Option<Vec<crate::FileEvent>>,
+    file_errors: Vec<(crate::FileError, String)>,
+    ports: Vec<(StreamId, u16)>,
     sources: Option<Vec<EffectSource>>,
     shared: Option<Rc<dyn Any>>,
 }
@@ -125,7 +127,9 @@ impl<P: Protocol> Default for Outbox<P> {
             client_count: 0,
             host: Host::default(),
             undelivered: Vec::new(),
-            file_events: Vec::new(),
+            file_events: None,
+            file_errors: Vec::new(),
+            ports: Vec::new(),
             sources: None,
             shared: None,
         }
@@ -365,10 +369,22 @@ impl<P: Protocol> Outbox<P> {
         &mut self.undelivered
     }
 
-    /// What it has done with its files in this step.
+    /// What it has done with its files in this step; none if no fault depends on that.
     #[doc(hidden)]
-    pub fn file_events(&mut self) -> &mut Vec<crate::FileEvent> {
+    pub fn file_events(&mut self) -> &mut Option<Vec<crate::FileEvent>> {
         &mut self.file_events
+    }
+
+    /// What fails now on its machine, each with a pattern of the files.
+    #[doc(hidden)]
+    pub fn file_errors(&mut self) -> &mut Vec<(crate::FileError, String)> {
+        &mut self.file_errors
+    }
+
+    /// The ports to which it has opened streams in this step.
+    #[doc(hidden)]
+    pub fn ports(&mut self) -> &mut Vec<(StreamId, u16)> {
+        &mut self.ports
     }
 
     /// State that the processes of the run share, if it has this type. Only modes that host other code have any.

@@ -12,7 +12,7 @@ const NUMBER: &str = "{n}";
 /// Largest number of a server: it is the last two bytes of an address.
 const MOST_SERVERS: u32 = u16::MAX as u32;
 /// What a fault can name besides a class.
-const TARGETS: &str = "any minority majority others all clients that_node any_zone";
+const TARGETS: &str = "any minority majority others all clients that_node that_peer any_zone";
 
 /// Name, letter, least and largest number of a class.
 type Key = (String, char, u32, u32);

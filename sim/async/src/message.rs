@@ -47,6 +47,15 @@ netsplit::kinds! { Message {
 } }
 
 impl Message {
+    /// See [`netsplit::Extras::payload`].
+    pub(crate) fn payload(&self) -> Option<(&[u8], u16)> {
+        match self {
+            Message::Datagram { to, data, .. } => Some((data, *to)),
+            Message::Data(data) => Some((data, 0)),
+            _ => None,
+        }
+    }
+
     pub(crate) fn truncate(&mut self, bytes: usize) {
         if let Message::Data(data) = self {
             data.truncate(bytes);

@@ -263,7 +263,11 @@ impl<S: Service> AsyncProcess<S> {
         system.network.calls.reverse();
         while let Some(call) = system.network.calls.pop() {
             match call {
-                Call::Open(id, node) => system.network.open(id, || out.open(node)),
+                Call::Open(id, node, port) => system.network.open(id, || {
+                    let stream = out.open(node);
+                    out.ports().push((stream, port));
+                    stream
+                }),
                 Call::Push(stream, message) => out.push(stream, message),
                 Call::Close(stream) => out.close(stream),
                 Call::Send(node, message) => out.send(node, message),
@@ -293,15 +297,12 @@ impl<S: Service> AsyncProcess<S> {
         if std::mem::take(&mut system.disk.wants_input) {
             out.arm(Wakeup::Written, Span::ZERO);
         }
-        out.file_events().append(&mut system.disk.events);
+        system.disk.report(out.file_events().as_mut());
         let flushes = system.disk.take_batch().is_some_and(|batch| {
             if let Some(records) = batch.replacement {
                 out.rewrite(records);
             }
             for record in batch.records {
-                out.file_events().extend(
-                    matches!(record, Record::Rename { .. }).then_some(netsplit::FileEvent::Rename),
-                );
                 out.write(record);
             }
             batch.flushes

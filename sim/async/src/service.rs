@@ -419,6 +419,7 @@ impl<S: Service> Mode for Async<S> {
         needs_disk_space: Record::needs_space,
         has_kernel: true,
         truncate: Some(Message::truncate),
+        payload: Message::payload,
         ..S::EXTRAS
     };
     const GENERATOR: GeneratorConfig = S::GENERATOR;

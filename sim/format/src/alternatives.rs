@@ -11,7 +11,8 @@ use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
 use serde::de::{self, Deserializer, MapAccess, SeqAccess, Visitor};
 use toml::Spanned;
 
-use super::values::{Group, Length, Lengths, Probability, forms};
+use super::fault_file::{FilesFile, PointFile};
+use super::values::{Event, Group, Length, Lengths, Probability, forms};
 
 /// Deserialises a type that can be written in several ways: a visitor, with the text of what it expects.
 macro_rules! either {
@@ -194,7 +195,52 @@ either! {
     }
 }
 
+/// What a fault or a step waits for.
+pub enum After {
+    /// The name of an event.
+    Event(String),
+    /// A point.
+    Point(Box<PointFile>),
+}
+
+either! {
+    After, "an event in quotes, or a point such as { sends = \"XACK\" }";
+    fn visit_str<E: de::Error>(self, name: &str) -> Result<After, E> {
+        Ok(After::Event(name.to_owned()))
+    }
+    fn visit_map<A: MapAccess<'de>>(self, point: A) -> Result<After, A::Error> {
+        Box::deserialize(MapAccessDeserializer::new(point)).map(After::Point)
+    }
+}
+
+/// Whole disks, or some of their files.
+pub enum Disks {
+    /// The disks of these nodes.
+    Whole(Vec<String>),
+    /// Some files.
+    Files(FilesFile),
+}
+
+either! {
+    Disks, "a name in quotes, a list of names, or a table such as { on = \"any\", files = \"data/*.log\" }";
+    fn visit_str<E: de::Error>(self, name: &str) -> Result<Disks, E> {
+        Ok(Disks::Whole(vec![name.to_owned()]))
+    }
+    fn visit_seq<A: SeqAccess<'de>>(self, names: A) -> Result<Disks, A::Error> {
+        Vec::deserialize(SeqAccessDeserializer::new(names)).map(Disks::Whole)
+    }
+    fn visit_map<A: MapAccess<'de>>(self, files: A) -> Result<Disks, A::Error> {
+        FilesFile::deserialize(MapAccessDeserializer::new(files)).map(Disks::Files)
+    }
+}
+
 forms! {
+    AfterForm "After" |generator| {
+        json_schema!({ "anyOf": [generator.subschema_for::<Event>(), generator.subschema_for::<PointFile>()] })
+    };
+    DisksForm "Disks" |generator| {
+        json_schema!({ "anyOf": [generator.subschema_for::<Group>(), generator.subschema_for::<FilesFile>()] })
+    };
     Latency "Latency" |generator| {
         let range = generator.subschema_for::<Lengths>();
         let distribution = generator.subschema_for::<DistributionFile>();

@@ -5,10 +5,10 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use toml::Spanned;
 
-use super::alternatives::{Apart, Names};
+use super::alternatives::{After, AfterForm, Apart, Disks, DisksForm, Names};
 use super::values::{
-    Answers, Count, Directions, Event, Group, Groups, Harms, Lengths, Message, Points, Probability,
-    Queue, Signals, SignedLength,
+    Answers, Count, Directions, Group, Groups, Harms, Lengths, Message, Points, Port, Probability,
+    Queue, Signals, SignedDrift, SignedLength,
 };
 
 /// A fault: when it starts, how long it lasts, and exactly one effect.
@@ -17,7 +17,8 @@ use super::values::{
 #[schemars(
     rename = "Fault",
     extend("if" = { "anyOf": [
-        { "required": ["drop_queue"] }, { "required": ["reset_streams"] }, { "required": ["signal"] }, { "required": ["exec"] },
+        { "required": ["drop_queue"] }, { "required": ["reset_streams"] }, { "required": ["lose_reply"] },
+        { "required": ["signal"] }, { "required": ["exec"] },
     ] }),
     extend("then" = {
         "not": { "required": ["for"] }, "if": { "required": ["after"] }, "else": { "required": ["at"] },
@@ -31,9 +32,10 @@ pub struct FaultFile {
     /// Processes start before a fault at 0s, so a `drop` or `dns_fault` misses the messages and lookups of that first step.
     #[schemars(with = "Option<Lengths>")]
     pub at: Option<Spanned<SpanRange>>,
-    /// Event that the fault waits for: see `netsplit list MODE`. The target `that_node` is the node where it happened.
-    #[schemars(with = "Option<Event>")]
-    pub after: Option<Spanned<String>>,
+    /// Event that the fault waits for (see `netsplit list MODE`), or a point (see `netsplit sweep --points`). The target `that_node` is
+    /// the node where it happened, and `that_peer` the receiver of the message of a point.
+    #[schemars(with = "Option<AfterForm>")]
+    pub after: Option<Spanned<After>>,
     /// Time from the event of `after` to the start. Default 0s: right after the step in which the event happened.
     #[schemars(with = "Option<Lengths>")]
     pub delay: Option<Spanned<SpanRange>>,
@@ -42,16 +44,17 @@ pub struct FaultFile {
     #[schemars(with = "Option<Lengths>")]
     pub every: Option<Spanned<SpanRange>>,
     /// Duration; where nodes go down, the downtime of each. A fault ends with the fault phase at the latest. All faults need
-    /// it but `drop_queue`, `reset_streams`, `signal` and `exec`, which are instantaneous and must not have it.
+    /// it but `drop_queue`, `reset_streams`, `lose_reply`, `signal` and `exec`, which are instantaneous and must not have it.
     #[serde(rename = "for")]
     #[schemars(with = "Option<Lengths>")]
     pub lasts: Option<Spanned<SpanRange>>,
     /// Makes the fault come and go while it lasts: time that it is on, and off. At least 1ms. Not with `swizzle`, `crash`,
     /// `power_loss`, `wipe`, `corrupt_disk`, `stop`, `rolling`, `crash_at`, `fail_writes`, `disk_full`, `failed_fsync`,
-    /// `lying_fsync`, `reorder_flushes`, `reset_streams`, `drop_queue` and what operators do.
+    /// `fail_reads`, `lying_fsync`, `reorder_flushes`, `reset_streams`, `lose_reply`, `drop_queue` and what operators do.
     #[schemars(with = "Option<Lengths>")]
     pub flap: Option<Spanned<SpanRange>>,
     /// Repetitions of `every` that happen, counted from 1. They keep their times, targets and durations. Default: all.
+    /// With a point and without `every`, the times that the point is reached at which the fault strikes. Default: the first.
     #[schemars(with = "Option<Vec<Count>>", length(min = 1))]
     pub only: Option<Spanned<Vec<Spanned<u32>>>>,
     /// Number on which its random choices depend, so that they stay the same when other faults are removed. From 1 to 65536,
@@ -94,7 +97,12 @@ pub struct FaultFile {
     /// is lost, for real servers and async code from any byte on. A stall, clog or partition delays the notice. Waits until there is a stream.
     #[schemars(extend("x-kind" = "network"))]
     #[schemars(extend("examples" = [{ "from": "any", "to": "others" }]))]
-    pub reset_streams: Option<CutFile>,
+    pub reset_streams: Option<ResetFile>,
+    /// A request is carried out, and its connection is reset in place of the reply. That is the connection of the point that the
+    /// fault waits for, or else a random one. Waits until there is one.
+    #[schemars(extend("x-kind" = "network"))]
+    #[schemars(extend("examples" = [{ "from": "any", "to": "others" }]))]
+    pub lose_reply: Option<ReplyFile>,
     /// Streams that one group has opened to another transfer nothing, while all other messages pass. Waits until there is
     /// one.
     #[schemars(extend("x-kind" = "network"))]
@@ -153,16 +161,20 @@ pub struct FaultFile {
     pub stall_disk: Option<Spanned<Names>>,
     /// Writes fail. A process that stops for that is restarted after 100ms, again and again.
     #[schemars(extend("x-kind" = "disk"))]
-    #[schemars(with = "Option<Group>", extend("examples" = ["any"]))]
-    pub fail_writes: Option<Spanned<Names>>,
+    #[schemars(with = "Option<DisksForm>", extend("examples" = ["any"]))]
+    pub fail_writes: Option<Spanned<Disks>>,
     /// Writes fail since the disk is full.
     #[schemars(extend("x-kind" = "disk"))]
-    #[schemars(with = "Option<Group>", extend("examples" = ["any"]))]
-    pub disk_full: Option<Spanned<Names>>,
+    #[schemars(with = "Option<DisksForm>", extend("examples" = ["any"]))]
+    pub disk_full: Option<Spanned<Disks>>,
     /// Flushes fail. Any prefix of what each should cover is durable.
     #[schemars(extend("x-kind" = "disk"))]
-    #[schemars(with = "Option<Group>", extend("examples" = ["any"]))]
-    pub failed_fsync: Option<Spanned<Names>>,
+    #[schemars(with = "Option<DisksForm>", extend("examples" = ["any"]))]
+    pub failed_fsync: Option<Spanned<Disks>>,
+    /// Real servers get an error when they read a file that they have written.
+    #[schemars(extend("x-kind" = "disk"))]
+    #[schemars(with = "Option<DisksForm>", extend("examples" = ["any", { "on": "any", "files": "data/*.log" }]))]
+    pub fail_reads: Option<Spanned<Disks>>,
     /// Lying fsync: flushes report success, and a crash or a stop still loses what they cover, until the first flush after the fault. Few modes survive it.
     #[schemars(extend("x-kind" = "disk"))]
     #[schemars(with = "Option<Group>", extend("examples" = ["majority"]))]
@@ -179,6 +191,10 @@ pub struct FaultFile {
     #[schemars(extend("x-kind" = "clock"))]
     #[schemars(with = "Option<Group>", extend("examples" = ["any"]))]
     pub freeze_clock: Option<Spanned<Names>>,
+    /// Both clocks run fast or slow, and timers with them. At the end they have their usual speed, and the wall clock is right again.
+    #[schemars(extend("x-kind" = "clock"))]
+    #[schemars(extend("examples" = [{ "on": "any", "by": "100ppm" }]))]
+    pub drift: Option<DriftFile>,
     /// The servers are removed from the DNS name by which processes find each other, and added again at the end. Only in
     /// modes that use it. In the mode `system` their own names fail meanwhile.
     #[schemars(extend("x-kind" = "dns"))]
@@ -240,6 +256,47 @@ pub struct CutFile {
     pub to: Spanned<Names>,
 }
 
+/// Streams that are reset.
+#[derive(Deserialize, JsonSchema)]
+#[serde(
+    deny_unknown_fields,
+    expecting = "a table such as { from = \"any\", to = \"others\" }"
+)]
+#[schemars(rename = "Reset")]
+pub struct ResetFile {
+    /// Nodes that opened the streams.
+    #[schemars(with = "Group")]
+    pub from: Spanned<Names>,
+    /// Nodes to which they were opened.
+    #[schemars(with = "Group")]
+    pub to: Spanned<Names>,
+    /// Only the connections to this port, for real servers and async code.
+    #[schemars(with = "Option<Port>")]
+    pub port: Option<Spanned<u16>>,
+    /// Only one of them: that of the point that the fault waits for, or else a random one. Default false.
+    #[serde(default)]
+    pub one: bool,
+}
+
+/// The streams of which one loses a reply.
+#[derive(Deserialize, JsonSchema)]
+#[serde(
+    deny_unknown_fields,
+    expecting = "a table such as { from = \"any\", to = \"others\" }"
+)]
+#[schemars(rename = "Reply")]
+pub struct ReplyFile {
+    /// Nodes that opened the streams.
+    #[schemars(with = "Group")]
+    pub from: Spanned<Names>,
+    /// Nodes to which they were opened.
+    #[schemars(with = "Group")]
+    pub to: Spanned<Names>,
+    /// Only the connections to this port, for real servers and async code.
+    #[schemars(with = "Option<Port>")]
+    pub port: Option<Spanned<u16>>,
+}
+
 /// Streams that transfer nothing.
 #[derive(Deserialize, JsonSchema)]
 #[serde(
@@ -257,6 +314,12 @@ pub struct StallFile {
     /// Stalled direction: `to` or `from` the nodes to which the streams were opened. Default: both.
     #[schemars(with = "Option<Directions>")]
     pub direction: Option<Spanned<String>>,
+    /// Only the connections to this port, for real servers and async code.
+    #[schemars(with = "Option<Port>")]
+    pub port: Option<Spanned<u16>>,
+    /// Only one of them: that of the point that the fault waits for, or else a random one. Default false.
+    #[serde(default)]
+    pub one: bool,
 }
 
 /// Messages on some links.
@@ -276,6 +339,9 @@ pub struct LinksFile {
     /// Only this kind of message: see `netsplit list MODE`.
     #[schemars(with = "Option<Message>")]
     pub message: Option<Spanned<String>>,
+    /// Only connections and datagrams to this port, for real servers and async code.
+    #[schemars(with = "Option<Port>")]
+    pub port: Option<Spanned<u16>>,
 }
 
 /// Slow messages on some links.
@@ -295,6 +361,9 @@ pub struct SlowLinkFile {
     /// Only this kind of message. Except on streams, later messages of any kind then overtake it.
     #[schemars(with = "Option<Message>")]
     pub message: Option<Spanned<String>>,
+    /// Only connections and datagrams to this port, for real servers and async code.
+    #[schemars(with = "Option<Port>")]
+    pub port: Option<Spanned<u16>>,
     /// Multiplier of the latency, from 1.
     #[schemars(with = "Count")]
     pub factor: Spanned<u32>,
@@ -314,6 +383,9 @@ pub struct NoiseFile {
     /// Only this kind of message.
     #[schemars(with = "Option<Message>")]
     pub message: Option<Spanned<String>>,
+    /// Only connections and datagrams to this port, for real servers and async code.
+    #[schemars(with = "Option<Port>")]
+    pub port: Option<Spanned<u16>>,
     /// Probability that a message is lost.
     #[schemars(with = "Option<Probability>")]
     pub loss: Option<Spanned<f64>>,
@@ -401,6 +473,67 @@ pub struct StepClockFile {
     /// Size of the jump; back if it begins with `-`.
     #[schemars(with = "SignedLength")]
     pub by: Spanned<String>,
+}
+
+/// Clocks that run fast or slow.
+#[derive(Deserialize, JsonSchema)]
+#[serde(
+    deny_unknown_fields,
+    expecting = "a table such as { on = \"any\", by = \"1000000ppm\" }"
+)]
+#[schemars(rename = "ClockSpeed")]
+pub struct DriftFile {
+    /// Nodes.
+    #[schemars(with = "Group")]
+    pub on: Spanned<Names>,
+    /// What is added to their speed: `1000000ppm` doubles it, and `-500000ppm` halves it.
+    #[schemars(with = "SignedDrift")]
+    pub by: Spanned<String>,
+}
+
+/// Some files of real servers.
+#[derive(Deserialize, JsonSchema)]
+#[serde(
+    deny_unknown_fields,
+    expecting = "a table such as { on = \"any\", files = \"data/*.log\" }"
+)]
+#[schemars(rename = "Files")]
+pub struct FilesFile {
+    /// Servers.
+    #[schemars(with = "Group")]
+    pub on: Spanned<Names>,
+    /// The path of the files, in their directory or absolute, with `*` for any text.
+    #[schemars(with = "String")]
+    pub files: Spanned<String>,
+}
+
+/// A kind of message that servers send, or an operation on a kind of file. It has one verb, in whose text `*` stands for any text.
+#[derive(Deserialize, JsonSchema)]
+#[serde(
+    deny_unknown_fields,
+    expecting = "a table such as { sends = \"XACK\" }"
+)]
+#[schemars(rename = "FaultPoint")]
+pub struct PointFile {
+    /// Nodes, classes, services or roles that reach it. Default: all servers.
+    #[schemars(with = "Option<Group>")]
+    pub on: Option<Spanned<Names>>,
+    /// The kind of a message, or its first words.
+    pub sends: Option<String>,
+    /// A file to which bytes are written. For a state machine, the kind of a record.
+    pub writes: Option<String>,
+    /// A file that is created, removed or resized.
+    pub changes: Option<String>,
+    /// The new name of a file.
+    pub renames: Option<String>,
+    /// A file or a directory whose sync begins.
+    pub syncs: Option<String>,
+    /// Receivers of the message. Default: all servers and clients.
+    #[schemars(with = "Option<Group>")]
+    pub to: Option<Spanned<Names>>,
+    /// Only connections and datagrams to this port, for real servers and async code.
+    #[schemars(with = "Option<Port>")]
+    pub port: Option<Spanned<u16>>,
 }
 
 /// A faulty name service.

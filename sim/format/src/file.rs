@@ -8,10 +8,12 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 use toml::Spanned;
 
-use super::alternatives::{Latency, LatencyFile, Names, NodesFile, ZonesFile, ZonesForm};
+use super::alternatives::{
+    After, AfterForm, Latency, LatencyFile, Names, NodesFile, ZonesFile, ZonesForm,
+};
 use super::fault_file::FaultFile;
 use super::values::{
-    Action, Bandwidth, BugName, Count, Drift, Event, Group, Heal, Length, Lengths, Machines, Mix,
+    Action, Bandwidth, BugName, Count, Drift, Group, Heal, Length, Lengths, Machines, Mix,
     ModeName, Nodes, Notes, Options, Probability, Promises, Rate, SeedRange, Size, Throughput,
     Untested,
 };
@@ -66,6 +68,9 @@ pub struct File {
     /// Seeds that it is run with, from the first to before the second.
     #[schemars(with = "SeedRange")]
     pub seeds: Spanned<String>,
+    /// Seed whose random choices every run has until its last `[[fault]]` begins. Sweeps write it, so that a run reaches the point
+    /// that their survey has seen, and continues from a copy of real servers. Default: the seed of the run.
+    pub prefix_seed: Option<u64>,
     /// Duration of the fault phase. The recovery phase follows by itself.
     #[schemars(with = "Length")]
     pub duration: Spanned<Span>,
@@ -408,9 +413,9 @@ pub struct StepFile {
     /// 0s there.
     #[schemars(with = "Option<Lengths>")]
     pub at: Option<Spanned<SpanRange>>,
-    /// Event that the operation waits for: see `netsplit list MODE`.
-    #[schemars(with = "Option<Event>")]
-    pub after: Option<Spanned<String>>,
+    /// Event or point that the operation waits for, as for a fault.
+    #[schemars(with = "Option<AfterForm>")]
+    pub after: Option<Spanned<After>>,
     /// Time from the event of `after` to the operation. Default 0s.
     #[schemars(with = "Option<Lengths>")]
     pub delay: Option<Spanned<SpanRange>>,

@@ -80,6 +80,11 @@ forms! {
         r"^ *\d+(\.\d*)? *(B|KiB|MiB)/s$",
     );
     Drift "Drift" |_| text("DRIFT", "whole parts per million: `\"200ppm\"`", r"^ *\d+(\.0*)? *ppm$");
+    SignedDrift "SignedDrift" |_| text(
+        "SPEED",
+        "parts per million by which a clock is fast, or slow if it begins with `-`: `\"1000000ppm\"`, `\"-500000ppm\"`",
+        r"^-?\d+ *ppm$",
+    );
 
     Heal "Heal" |_| word(&words::HEAL);
     Machines "Machine" |_| word(&words::MACHINES);
@@ -112,6 +117,7 @@ forms! {
     Notes "Notes" |_| names("EVENTS", "a name or a list of names of the mode's events: `\"becomes leader\"`");
 
     Count "Count" |_| json_schema!({ "type": "integer", "minimum": 1 });
+    Port "Port" |_| json_schema!({ "type": "integer", "minimum": 1, "maximum": 65535 });
     Nodes "Nodes" |generator| {
         let number = json_schema!({ "type": "integer", "minimum": 1 });
         let of_each = generator.subschema_for::<BTreeMap<String, Count>>();

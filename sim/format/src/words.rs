@@ -33,7 +33,7 @@ pub const SIGNALS: [(&str, u8); 10] = [
 pub const HARMS: [&str; 2] = ["bit_flip", "truncation"];
 
 /// Targets of faults.
-pub const TARGETS: [&str; 7] = [
+pub const TARGETS: [&str; 8] = [
     "any",
     "minority",
     "majority",
@@ -41,6 +41,7 @@ pub const TARGETS: [&str; 7] = [
     "all",
     "clients",
     "that_node",
+    "that_peer",
 ];
 
 /// Shapes of partitions.

@@ -34,6 +34,18 @@ const KEYS: &[(&str, &str)] = &[
     ("fault.slow_link.to", LINK),
     ("fault.flaky_link.from", LINK),
     ("fault.flaky_link.to", LINK),
+    ("fault.drop.port", PORT),
+    ("fault.clog.port", PORT),
+    ("fault.slow_link.port", PORT),
+    ("fault.flaky_link.port", PORT),
+    ("fault.after.on", POINT),
+    ("fault.after.sends", POINT),
+    ("fault.after.writes", POINT),
+    ("fault.after.changes", POINT),
+    ("fault.after.renames", POINT),
+    ("fault.after.syncs", POINT),
+    ("fault.after.to", POINT),
+    ("fault.after.port", POINT),
 ];
 
 /// Reason why madsim cannot simulate a kind of fault; none if it can.
@@ -83,6 +95,8 @@ const LINK: &str = "madsim has one latency and one loss for all links";
 const PACKET: &str = "madsim only loses and delays packets";
 const BANDWIDTH: &str = "madsim's links have no bandwidth, and its streams no window";
 const MESSAGE: &str = "madsim does not know the kinds of messages";
+const PORT: &str = "madsim has no faults of single ports";
+const POINT: &str = "madsim does not report what a node sends or writes";
 const STREAM: &str = "madsim has no faults of single streams";
 const NAMES: &str = "madsim's name service has no faults";
 
@@ -230,7 +244,7 @@ mod tests {
 
     #[test]
     fn refused_faults_are_listed_by_reason() {
-        assert!(faults().contains(&format!("step_clock, freeze_clock: {CLOCK}")));
+        assert!(faults().contains(&format!("step_clock, freeze_clock, drift: {CLOCK}")));
     }
 
     #[test]

@@ -365,7 +365,7 @@ fn target_and_level(what: &Observed<'_>) -> Option<(&'static str, Level)> {
         Write | FileChange { .. } | Rename { .. } | Flush => ("world", Level::TRACE),
         FlushEnd { level, .. } | Disk(level) | Other(level) => ("world", level),
         Step(_) | Status { .. } | Role { .. } | Bytes { .. } | Tracing => return None,
-        FaultPart { .. } | Source(_) | State { .. } | Timeout(_) => return None,
+        FaultPart { .. } | Source(_) | State { .. } | Timeout(_) | Point(_) => return None,
     })
 }
 

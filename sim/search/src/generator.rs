@@ -1,6 +1,8 @@
 //! The scenarios of one sweep.
 
-use netsplit_testbed::generate::{BlackBox, FAULT_FREE_SEED, Overrides, ScenarioGenerator};
+use netsplit_testbed::generate::{
+    BlackBox, FAULT_FREE_SEED, Overrides, ScenarioGenerator, SingleFault,
+};
 use netsplit_testbed::modes::AnyMode;
 use netsplit_testbed::run::Runnable;
 use netsplit_testbed::scenario::{ScenarioError, Source};
@@ -55,13 +57,33 @@ impl<'a> Generator<'a> {
         Ok(self.read_with_parts(seed)?.0)
     }
 
-    /// The scenario of a seed, and the names of its shape and its motifs.
+    /// The scenario of a seed, and what it is made of.
     pub(crate) fn read_with_parts(
         self,
         seed: u64,
-    ) -> Result<(Box<dyn Runnable>, Vec<String>), ScenarioError> {
-        self.of_seed(seed)?.read(&|source| self.mode.read(source))
+    ) -> Result<(Box<dyn Runnable>, Parts), ScenarioError> {
+        let generator = self.of_seed(seed)?;
+        let (scenario, names) = generator.read(&|source| self.mode.read(source))?;
+        let single = generator.single_fault();
+        Ok((scenario, Parts { names, single }))
     }
+
+    /// The points of the system, each with its faults and their seeds; none if it shows no point.
+    pub fn points(self) -> Result<Option<String>, ScenarioError> {
+        for seed in 0..FAULT_FREE_SEED {
+            if let Some(points) = self.of_seed(seed)?.listed_points() {
+                return Ok(Some(points));
+            }
+        }
+        Ok(None)
+    }
+}
+
+/// What a generated scenario is made of.
+pub(crate) struct Parts {
+    /// The names of its shape and its motifs.
+    pub(crate) names: Vec<String>,
+    pub(crate) single: Option<SingleFault>,
 }
 
 /// The flags of a black box, behind a space; empty without one.

@@ -14,9 +14,26 @@ use toml::Value;
 const MOST_CELLS: usize = 1000;
 
 /// Keys at the top of a scenario file. A path that begins otherwise is below `[options]`.
-const TOP: [&str; 18] = [
-    "mode", "nodes", "seeds", "duration", "heal", "machine", "zones", "network", "disk", "cpu",
-    "clock", "workload", "options", "fault", "step", "load", "expect", "bug",
+const TOP: [&str; 19] = [
+    "mode",
+    "nodes",
+    "seeds",
+    "prefix_seed",
+    "duration",
+    "heal",
+    "machine",
+    "zones",
+    "network",
+    "disk",
+    "cpu",
+    "clock",
+    "workload",
+    "options",
+    "fault",
+    "step",
+    "load",
+    "expect",
+    "bug",
 ];
 
 /// Start of the last line of a changed scenario, a comment that holds its [`Origin`].

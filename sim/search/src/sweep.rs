@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
-use netsplit_testbed::generate::{BlackBox, Overrides};
+use netsplit_testbed::generate::{BlackBox, Overrides, SingleFault};
 use netsplit_testbed::modes::AnyMode;
 use netsplit_testbed::run::executed::Executed;
 use netsplit_testbed::run::kept;
@@ -16,7 +16,7 @@ use netsplit_testbed::world::runtime::Backend;
 use serde::{Deserialize, Serialize};
 
 use super::coverage::SeedCoverage;
-use super::generator::Generator;
+use super::generator::{Generator, Parts};
 use super::seeds::Seeds;
 
 /// Result of one seed, as `sweep --json` writes it.
@@ -64,6 +64,9 @@ pub struct SeedResult {
     /// The shape of its workload and the motifs of its faults.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub parts: Vec<String>,
+    /// Its place among the single faults at the points of the system, if it is one of them and has struck.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub single_fault: Option<SingleFault>,
     /// Progress towards each coverage goal of the mode, in steps.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub goals: Vec<usize>,
@@ -126,6 +129,7 @@ impl SeedResult {
             majority_outage_ms: None,
             convergence_ms: None,
             parts: Vec::new(),
+            single_fault: None,
             goals: Vec::new(),
             tested: None,
             properties: Properties::default(),
@@ -166,12 +170,7 @@ impl SeedResult {
     }
 
     /// Result of a run. A generated scenario passes even if a fault had no matching target.
-    fn of(
-        generator: Generator,
-        scenario: &dyn Runnable,
-        parts: Vec<String>,
-        run: Run,
-    ) -> SeedResult {
+    fn of(generator: Generator, scenario: &dyn Runnable, parts: Parts, run: Run) -> SeedResult {
         let (mode, overrides) = (generator.mode.name(), generator.overrides);
         let unknown = run.unknown[run.missed..].to_vec();
         let verdict = match run.verdict() {
@@ -179,24 +178,15 @@ impl SeedResult {
             _ if unknown.is_empty() => Verdict::Holds,
             _ => Verdict::Unknown,
         };
-        let tested = run.violations.is_empty().then(|| {
-            let mut tested = SeedCoverage::of(run.tested.claims(scenario.setup(), Scope::Sweep));
-            tested.allowed.clone_from(&run.tested.allowed);
-            // A mode with goals says itself which of its events matter. Those that every system has are not the user's.
-            let (info, names) = (generator.mode, scenario.notes().iter().zip(&run.notes));
-            let is_own = |name| {
-                if scenario.is_described_by_options() {
-                    !info.events().contains(name)
-                } else {
-                    info.goals().is_empty()
-                }
-            };
-            tested.absent = names
-                .filter(|it| *it.1 == 0 && is_own(it.0))
-                .map(|it| it.0.to_string())
-                .collect();
-            tested
-        });
+        let tested = run
+            .violations
+            .is_empty()
+            .then(|| coverage(generator, scenario, &run));
+        let last_fault = scenario
+            .setup()
+            .last_fault()
+            .and_then(|last| run.tested.faults.get(last));
+        let has_struck = last_fault.is_some_and(|count| count.struck > 0 && !count.is_idle);
         let violated = run.violations.into_iter();
         SeedResult {
             black_box: generator.black_box,
@@ -229,7 +219,8 @@ impl SeedResult {
                 .majority_outage
                 .map(|it| it.lasted.as_nanos() / 1_000_000),
             convergence_ms: (run.agreed_after).map(|it| it.as_nanos().div_ceil(1_000_000)),
-            parts,
+            parts: parts.names,
+            single_fault: parts.single.filter(|_| has_struck),
             properties: run.tested.properties,
             goals: run.goals,
             executed: run.executed,
@@ -241,6 +232,26 @@ impl SeedResult {
             ..SeedResult::new(mode, run.seed, verdict, run.events)
         }
     }
+}
+
+/// What a run without a violation has tested.
+fn coverage(generator: Generator, scenario: &dyn Runnable, run: &Run) -> SeedCoverage {
+    let mut tested = SeedCoverage::of(run.tested.claims(scenario.setup(), Scope::Sweep));
+    tested.allowed.clone_from(&run.tested.allowed);
+    // A mode with goals says itself which of its events matter. Those that every system has are not the user's.
+    let (info, names) = (generator.mode, scenario.notes().iter().zip(&run.notes));
+    let is_own = |name| {
+        if scenario.is_described_by_options() {
+            !info.events().contains(name)
+        } else {
+            info.goals().is_empty()
+        }
+    };
+    tested.absent = names
+        .filter(|it| *it.1 == 0 && is_own(it.0))
+        .map(|it| it.0.to_string())
+        .collect();
+    tested
 }
 
 /// Runs the generated scenario of each seed, and hands the results to `take` until it has enough.

@@ -217,6 +217,22 @@ impl Directory {
             .for_each(|directory| directory.ledger().set_fault(fault));
     }
 
+    /// Sets the faults that are limited to some files, each with a pattern of their paths in which `*` stands for any text. On a shared
+    /// storage they last until this is called for another node.
+    pub fn set_file_faults(&self, faults: &[(DiskFault, PathBuf)]) {
+        self.ledger().set_file_faults(faults.to_vec());
+        if let Some(storage) = self.shared_storage() {
+            let root = self.ledger().root().cloned();
+            let moved = |(fault, pattern): &(DiskFault, PathBuf)| match pattern.is_absolute() {
+                true => Some((*fault, root.as_ref()?.shared_path(pattern)?)),
+                false => Some((*fault, pattern.clone())),
+            };
+            storage
+                .ledger()
+                .set_file_faults(faults.iter().filter_map(moved).collect());
+        }
+    }
+
     /// Makes durable what this sync and all earlier ones cover.
     pub fn persist(&self, last: SyncId) {
         self.end_syncs(last, None);

@@ -12,8 +12,8 @@ pub type SyncId = u64;
 pub enum DiskAccess {
     /// It has written so many bytes to the cache of this file. A change of a name or a length has none.
     Write(PathBuf, u64),
-    /// A [`DiskFault`] has refused a write to this file.
-    RefusedWrite(PathBuf),
+    /// A [`DiskFault`] has refused a write to this file, or a read.
+    Refused(PathBuf),
     /// A thread waits for the sync of this file or directory, until [`Guest::end_syncs`](crate::Guest::end_syncs).
     Sync(PathBuf, SyncId),
     /// It has given a file this name.
@@ -22,7 +22,7 @@ pub enum DiskAccess {
     WriteBack(SyncId),
 }
 
-/// A state in which a disk refuses writes.
+/// A state in which a disk refuses writes or reads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum DiskFault {
@@ -30,6 +30,8 @@ pub enum DiskFault {
     Full,
     /// Every write fails with `EIO`.
     Failing,
+    /// Every read fails with `EIO`.
+    FailingReads,
 }
 
 /// What damage does to a file.

@@ -63,6 +63,8 @@ impl Ledger {
 
     pub(crate) fn set_fault(&mut self, _fault: Option<DiskFault>) {}
 
+    pub(crate) fn set_file_faults(&mut self, _faults: Vec<(DiskFault, std::path::PathBuf)>) {}
+
     pub(crate) fn persist(&mut self, _last: (usize, SyncId), _failure: Option<u64>) {}
 }
 

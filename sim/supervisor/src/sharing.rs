@@ -40,7 +40,7 @@ impl Directory {
         let mut accesses = storage.map(Self::take_accesses).unwrap_or_default();
         for access in &mut accesses {
             if let DiskAccess::Write(path, _)
-            | DiskAccess::RefusedWrite(path)
+            | DiskAccess::Refused(path)
             | DiskAccess::Sync(path, _)
             | DiskAccess::Rename(path) = access
             {

@@ -7,7 +7,7 @@ use std::time::Duration;
 use netsplit::{Span, SpanRange};
 use netsplit_async::{Async, AsyncProcess};
 use netsplit_testbed::generate::{Overrides, Pace, ScenarioGenerator};
-use netsplit_testbed::run::{Measures, Runnable, measure_pace};
+use netsplit_testbed::run::{Measures, Runnable, Surveys, measure_pace};
 use netsplit_testbed::scenario::document::{Document, merge};
 use netsplit_testbed::scenario::{ModeInfo, OperationInfo, Scenario, ScenarioError, Vocabulary};
 use netsplit_testbed::{AnyMode, Source};
@@ -65,6 +65,7 @@ pub(crate) struct Plan {
     pub(crate) excluded_faults: Vec<&'static str>,
     /// It is measured for the first generated scenario.
     pub(crate) pace: OnceLock<Pace>,
+    pub(crate) surveys: Arc<Surveys>,
 }
 
 /// Sets keys of a scenario. Its lists of faults, steps and phases keep what they have.
@@ -355,7 +356,7 @@ impl AnyMode for TestMode {
             ..Limits::default()
         };
         Ok(scenario.with_sessions(move |scenario, seed, options| {
-            let mut run = TestRun::new(mode.clone(), seed, limits);
+            let mut run = TestRun::new(mode.clone(), scenario.first_seed(seed), limits);
             if let Measures::Load { .. } = options.measures {
                 let replicas = scenario
                     .servers
@@ -417,11 +418,15 @@ impl AnyMode for TestMode {
         let generator = generator
             .without_faults(&plan.excluded_faults)
             .paced(self.pace());
-        Ok(generator.edited(move |document| {
+        let generator = generator.edited(move |document| {
             document.set(&["options"], None);
             fit_starts(document, &plan.settings.0);
             apply(document, plan.settings.0.clone());
-        }))
+        });
+        Ok(self
+            .plan
+            .surveys
+            .inform(generator, "", &|source| self.read(source)))
     }
 }
 

@@ -8,7 +8,7 @@ use serde_json::{Map, Value};
 
 use crate::generate::{self, Overrides, ScenarioGenerator};
 use crate::name::{Class, Name, texts};
-use crate::run::Runnable;
+use crate::run::{Runnable, Surveys};
 use crate::scenario::schema::of_mode;
 use crate::scenario::{
     ModeInfo, Scenario, ScenarioError, Sections, Source, USUAL_SERVERS, default_config,
@@ -37,7 +37,13 @@ pub trait AnyMode: Sync {
         seed: u64,
         overrides: Overrides,
     ) -> Result<ScenarioGenerator, ScenarioError> {
-        Ok(ScenarioGenerator::new(self.info(), seed, overrides))
+        static SURVEYS: Surveys = Surveys::new();
+        let generator = ScenarioGenerator::new(self.info(), seed, overrides);
+        Ok(
+            SURVEYS.inform(generator, std::any::type_name::<Self>(), &|source| {
+                self.read(source)
+            }),
+        )
     }
     /// Generates the scenario of a seed, with an injected bug if one is named.
     ///

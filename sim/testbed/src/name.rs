@@ -44,6 +44,18 @@ pub struct Operable {
     pub versions: Vec<String>,
     /// Patterns of the files that generated faults damage; none for all.
     pub damaged_files: Vec<String>,
+    /// What sweeps do to one of its servers, in this order: commands of clients, [`CYCLE_FAULTS`] and [`CYCLE_START`].
+    pub cycle: Vec<String>,
+}
+
+/// The faults that a cycle can have.
+pub const CYCLE_FAULTS: [&str; 3] = ["crash", "stop", "wipe"];
+/// In a cycle, the server stays down from such a fault until this word.
+pub const CYCLE_START: &str = "start";
+
+/// The event with which a command of a cycle succeeds.
+pub fn success_of(command: &str) -> String {
+    format!("{command} succeeds")
 }
 
 impl Class {

@@ -32,9 +32,10 @@ const LISTED: &[&str] = &[
 ];
 
 /// The end of clock faults is visible too.
-const CLOCKS: [&str; 2] = [
+const CLOCKS: [&str; 3] = [
     "step_clock = { on = 'all', by = '-2s' }",
     "freeze_clock = 'all'",
+    "drift = { on = 'all', by = '-500000ppm' }",
 ];
 
 /// A fault phase of 300ms and a recovery phase of 100ms. Messages cost almost no processor time.

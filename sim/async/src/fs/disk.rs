@@ -4,6 +4,7 @@
 //! So the next input of any other kind confirms all records of the last step, and a failure takes them all back.
 
 mod endings;
+mod events;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
@@ -86,8 +87,8 @@ pub(crate) struct Disk {
     /// The first write of the last batch that had one, and the end of each that was short, by its batch and file.
     first_write: Option<ShortWrite>,
     short_writes: BTreeMap<(Batch, FileId), u64>,
-    /// The renames and syncs of this step.
-    pub(crate) events: Vec<netsplit::FileEvent>,
+    /// The files that are synced in this step.
+    syncing: Vec<FileId>,
     /// Whether an operation waits to be confirmed, so that an input is needed.
     pub(crate) wants_input: bool,
     /// Running flushes, each with its batch.
@@ -400,7 +401,7 @@ impl Disk {
             self.change(Record::WriteBack { file, dirty });
             self.undo.push(Undo::WriteBack(file, dirty));
         }
-        self.events.push(netsplit::FileEvent::Sync(file));
+        self.syncing.push(file);
         self.journal.on_sync(self.batch, file);
         self.wants_flush = true;
         self.batch

@@ -27,7 +27,7 @@ const FIRST_FREE_PORT: u16 = 49152;
 
 /// Call of the process into the network, carried out when its step ends.
 pub(crate) enum Call {
-    Open(ConnectionId, NodeId),
+    Open(ConnectionId, NodeId, u16),
     Push(StreamId, Message),
     Close(StreamId),
     Send(NodeId, Message),
@@ -215,7 +215,7 @@ impl Network {
         let id = self
             .connections
             .insert(Connection::new(peer, Phase::Connecting, local, to));
-        self.calls.push(Call::Open(id, node));
+        self.calls.push(Call::Open(id, node, to.port()));
         Ok(id)
     }
 

@@ -86,6 +86,8 @@ pub(super) struct SweepSummary {
     graceful_stops: GracefulStops,
     /// The scenarios with each shape and motif.
     parts: SortedMap<String, u64>,
+    /// The numbers of the single faults that have struck, by the number of all in their sweep.
+    single_faults: SortedMap<u64, SortedSet<u64>>,
     /// The longest outage of each seed, and the same with a majority.
     outages: [Lengths; 2],
     /// The longest time that the replicas of each seed took to agree.
@@ -119,6 +121,12 @@ impl SweepSummary {
             .parts
             .iter()
             .for_each(|it| *self.parts.entry(it.clone()).or_default() += 1);
+        if let Some(single) = swept.single_fault {
+            self.single_faults
+                .entry(single.of)
+                .or_default()
+                .insert(single.number);
+        }
         self.outages[0].add(swept.seed, swept.outage_ms);
         swept
             .majority_outage_ms
@@ -276,6 +284,13 @@ impl SweepSummary {
         if let missed @ [_, ..] = &self.coverage.missed()[..] {
             lines.push(format!("  faults without effect: {}", missed.join(", ")));
         }
+        lines.extend(self.single_faults.iter().map(|(all, tried)| {
+            format!(
+                "  {} of {} tried; --points lists them",
+                tried.len(),
+                counted(*all, "single fault")
+            )
+        }));
         lines.extend(self.variety());
         for ((name, steps), (reached, furthest)) in goals.iter().zip(&self.goals) {
             lines.push(if *reached == 0 {

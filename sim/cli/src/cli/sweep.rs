@@ -17,7 +17,7 @@ use netsplit_format::source::{quoted, shell_word};
 use netsplit_report::output::{lock, write, write_placeholder};
 use netsplit_testbed::generate::{BlackBox, Overrides, parse_options};
 use netsplit_testbed::modes::AnyMode;
-use netsplit_testbed::run::{Runnable, Verdict};
+use netsplit_testbed::run::{Runnable, Verdict, kept};
 use netsplit_testbed::scenario::{Source, mode_of, seed_range};
 use netsplit_testbed::world::runtime::Backend;
 
@@ -106,6 +106,9 @@ pub(super) struct SweepArgs {
     /// Print the scenario of this seed instead of running any.
     #[arg(long, value_name = "SEED", value_parser = clap::value_parser!(u64).range(..u64::MAX), conflicts_with_all = ["seeds", "minutes", "shard", "json", "resume", "event_pairs"])]
     print_scenario: Option<u64>,
+    /// List the points at which faults strike, with the seed of each fault, instead of running any scenario.
+    #[arg(long, conflicts_with_all = ["seeds", "minutes", "shard", "json", "junit", "event_pairs", "print_scenario", "verify_fix"])]
+    points: bool,
 }
 
 #[derive(Args, Default)]
@@ -258,6 +261,12 @@ impl Testbed<'_> {
                 args.write_junit((UNKNOWN, &obstacle, 0.0), &[], write)?;
                 return Ok(UNKNOWN);
             }
+        }
+        if args.points {
+            kept::allow();
+            let none = || "the survey has found no point at which a fault can strike\n".to_owned();
+            print(&generator.points()?.unwrap_or_else(none));
+            return Ok(SUCCESS);
         }
         for setting in mode.left_out(generator.overrides) {
             eprintln!("warning: {setting}");

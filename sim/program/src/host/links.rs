@@ -142,6 +142,7 @@ impl Links {
             ));
         };
         let stream = out.open(node);
+        out.ports().push((stream, to.port()));
         run.dials.insert(stream, dial);
         self.add((stream, node), owner, None);
     }

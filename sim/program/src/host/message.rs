@@ -50,6 +50,17 @@ netsplit::kinds! { Message {
 } }
 
 impl Message {
+    /// See [`netsplit::Extras::payload`].
+    pub(crate) fn payload(&self) -> Option<(&[u8], u16)> {
+        match self {
+            Message::Data(payload) => Some((&payload.bytes, 0)),
+            Message::Datagram {
+                header, payload, ..
+            } => Some((&payload.bytes, header.to.port())),
+            _ => None,
+        }
+    }
+
     pub(crate) fn truncate(&mut self, bytes: usize) {
         if let Message::Data(payload) = self {
             payload.bytes.truncate(bytes);

@@ -179,7 +179,11 @@ impl Server {
         input: Input<System>,
         out: &mut Outbox<System>,
     ) -> bool {
-        let storage = run.storages.get_mut(&self.me);
+        let mut storage = run.storages.get_mut(&self.me);
+        let input = match &mut storage {
+            Some(storage) => storage.with_errors(input),
+            None => input,
+        };
         let guest = self.hosted.as_ref().map(|it| &it.node);
         match input {
             Input::Fired(Timer::Poll) => return self.poll(run, out),
@@ -236,7 +240,7 @@ impl Server {
         };
         // The installation is no part of the test.
         if storage.is_installed {
-            storage.follow(*out.host());
+            storage.follow(out);
         }
         let mut output = sockets::step(run, (hosted, Owner::Main), &self.links, now, out);
         if self.note_step(run, &output) {

@@ -3,11 +3,11 @@
 //! The supervisor keeps the bytes. The world gets a record for each write and a flush for each sync, and so decides how long a sync
 //! takes, and whether it fails or lies. What it does to a disk while the server is down is caught up with at the next start.
 
+mod file_errors;
 mod sharing;
 
 use std::collections::VecDeque;
 use std::fmt;
-use std::hash::BuildHasher;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -15,9 +15,9 @@ use netsplit::{DiskError, FileEvent, FlushId, Host, NodeId, Outbox, Size};
 use netsplit_supervisor::{DiskAccess, DiskFault, Harm, SyncId};
 use netsplit_testbed::journal::{self, Detail};
 use netsplit_testbed::random::Stream;
-use rustc_hash::FxBuildHasher;
 use wildmatch::WildMatch;
 
+use self::file_errors::FileErrors;
 use self::sharing::Share;
 use super::disk_story::{self, shown};
 use super::node::Node;
@@ -77,11 +77,24 @@ impl fmt::Display for Written {
     }
 }
 
+/// What faults that wait for it learn of an access.
+fn event_of(access: &DiskAccess) -> Option<FileEvent> {
+    Some(match access {
+        DiskAccess::Write(path, 0) => FileEvent::Change(shown(path)),
+        DiskAccess::Write(path, _) => FileEvent::Write(shown(path)),
+        DiskAccess::Rename(path) => FileEvent::Rename(shown(path)),
+        DiskAccess::Sync(path, _) => FileEvent::Sync(shown(path)),
+        DiskAccess::Refused(_) => FileEvent::Error,
+        _ => return None,
+    })
+}
+
 pub(crate) struct Storage {
     pub(crate) node: Node,
     /// Its part in a disk that other servers have too.
     share: Option<Share>,
     fault: Option<DiskFault>,
+    errors: FileErrors,
     /// The machine as it was at the last start.
     seen: Host,
     /// The flushes that are not on the disk, each with the last sync that it covers.
@@ -112,6 +125,7 @@ impl Storage {
             share: None,
             syncing,
             fault: None,
+            errors: FileErrors::default(),
             seen: Host::default(),
             flushes: VecDeque::new(),
             files: Vec::new(),
@@ -127,6 +141,8 @@ impl Storage {
         let seen = std::mem::replace(&mut self.seen, host);
         self.persist(host);
         self.set_fault(None);
+        self.follow_file_errors(&[]);
+        self.forget_failing_syncs();
         self.syncing.iter_mut().for_each(VecDeque::clear);
         if host.wipes > seen.wipes {
             (self.is_damaged, self.damaged_exits, self.is_installed) = (true, 0, false);
@@ -300,8 +316,9 @@ impl Storage {
     }
 
     /// Lets the writes of the next step fail as those of the world would.
-    pub(super) fn follow(&mut self, host: Host) {
-        self.set_fault(host.write_error.map(|error| match error {
+    pub(super) fn follow(&mut self, out: &mut Outbox<System>) {
+        self.follow_file_errors(out.file_errors());
+        self.set_fault(out.host().write_error.map(|error| match error {
             DiskError::Full => DiskFault::Full,
             _ => DiskFault::Failing,
         }));
@@ -324,20 +341,21 @@ impl Storage {
         self.tell();
         let mut refused = None;
         for access in accesses {
+            // The installation is no part of the test.
+            if let Some(events) = out.file_events().as_mut().filter(|_| self.is_installed) {
+                events.extend(event_of(&access));
+            }
             match access {
                 DiskAccess::Write(path, bytes) => out.write(Written::new(&path, bytes, false)),
-                DiskAccess::RefusedWrite(path) => refused = Some(Written::new(&path, 0, true)),
+                DiskAccess::Refused(path) => refused = Some(Written::new(&path, 0, true)),
                 DiskAccess::Sync(path, sync) => {
-                    let file = shown(&path);
-                    out.file_events()
-                        .push(FileEvent::Sync(FxBuildHasher.hash_one(&file)));
                     let flush = out.flush();
                     self.flushes.push_back((flush, sync));
+                    self.errors.on_sync(&path, flush, out);
                     if let Some(syncing) = &mut self.syncing {
-                        syncing.push_back((flush, file));
+                        syncing.push_back((flush, shown(&path)));
                     }
                 }
-                DiskAccess::Rename(_) => out.file_events().push(FileEvent::Rename),
                 DiskAccess::WriteBack(sync) => self.flushes.push_back((out.flush(), sync)),
                 _ => {}
             }

@@ -154,7 +154,7 @@ fn new_session(scenario: &Scenario<Maelstrom>, program: &Program, seed: u64) -> 
         program: Some(program.clone()),
     };
     let mut session = Session::new(setting, &scenario.config.options);
-    session.guests.seed = seed;
+    session.guests.seed = scenario.first_seed(seed);
     session
 }
 

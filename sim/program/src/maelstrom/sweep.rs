@@ -13,7 +13,7 @@ use super::options::Options;
 /// Faults that need not be named under `survives`.
 pub(super) const USUAL_FAULTS: [&str; 2] = ["partition", "slow_link"];
 
-/// The seed whose nodes, network and load are measured for the pace of all.
+/// The seed whose nodes, network and load are measured for the pace of all, and surveyed.
 const PACED_SEED: u64 = 0;
 
 /// The generator of a seed.
@@ -23,10 +23,17 @@ pub(super) fn generator(
 ) -> Result<ScenarioGenerator, ScenarioError> {
     // Wrong options stay in the scenario, so that its reader reports them.
     let options: Options = toml::from_str(&overrides.options.join("\n")).unwrap_or_default();
-    let scenario = Programs.read(&without_faults(seed, overrides, options.workload.0));
-    let scenario = scenario.map_err(|error| error.within("scenario generated with --option"))?;
     let survives = [&USUAL_FAULTS[..], &options.survives.names()].concat();
-    let generator = ScenarioGenerator::of_file(Programs.info(), scenario.setup(), &survives, seed)?;
+    let of_system = |system: u64, overrides| {
+        let scenario = Programs.read(&without_faults(system, overrides, options.workload.0));
+        let scenario =
+            scenario.map_err(|error| error.within("scenario generated with --option"))?;
+        ScenarioGenerator::of_file(Programs.info(), scenario.setup(), &survives, seed)
+    };
+    let mut generator = of_system(seed, overrides)?;
+    if generator.needs_survey() {
+        generator = of_system(PACED_SEED, overrides)?;
+    }
     let usual = Programs.read(&without_faults(
         PACED_SEED,
         Overrides {
@@ -40,9 +47,11 @@ pub(super) fn generator(
         .0
         .has_leases
         .then_some(Limits::default().lease);
-    Ok(generator
-        .paced(&crate::pace::of(&Programs, usual.setup()))
-        .with_leases(lease))
+    let generator = generator.paced(&crate::pace::of(&Programs, usual.setup()));
+    Ok(crate::pace::surveyed(
+        &Programs,
+        generator.with_leases(lease),
+    ))
 }
 
 /// The nodes, the network and the load of a seed.

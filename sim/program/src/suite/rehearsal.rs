@@ -2,11 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use netsplit::Span;
 use netsplit::plural::counted;
-use netsplit::{Span, Time};
 
 use super::report::{Case, Finished};
-use super::wire::Course;
 
 #[derive(Default)]
 pub(crate) struct Rehearsal {
@@ -69,12 +68,6 @@ impl Rehearsal {
     /// The run that stands for that with this number.
     pub(crate) fn run(&self, number: usize) -> Option<&Finished> {
         self.finished.get(number.min(1))
-    }
-
-    pub(crate) fn course(&self, number: usize) -> Course {
-        let run = self.run(number);
-        run.map(|run| run.wire.course(Time::NEVER))
-            .unwrap_or_default()
     }
 
     /// Whether a test fails without faults in the run with this number.

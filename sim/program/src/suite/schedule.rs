@@ -13,6 +13,9 @@ use crate::harness::composer::{LONGEST_GAPS, PATIENCE, SLOWDOWN, Stage};
 /// The suite is tried again so long after its first failure without faults, and then four times as late each time.
 const FIRST_RETRY: Span = Span::secs(1);
 
+/// When faults have stayed as they are for so long, the runs of the suite get rarer.
+const MONOTONY: Span = Span::secs(5);
+
 /// What the runs of the suite are for.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Plan {
@@ -78,6 +81,7 @@ pub(crate) struct Schedule {
     pub(crate) rehearsal: Arc<Rehearsal>,
     lanes: [Lane; 2],
     started: usize,
+    last_start: Time,
     /// When the faults ended.
     calm_since: Option<Time>,
     retry: Span,
@@ -111,6 +115,7 @@ impl Schedule {
             plan,
             lanes: [lane(nodes[0], first), lane(nodes[1], second)],
             started: 0,
+            last_start: Time::ZERO,
             calm_since: None,
             retry: FIRST_RETRY,
             hold: Hold::Ahead,
@@ -176,6 +181,8 @@ impl Schedule {
             Plan::Rehearsal | Plan::Interrupted(_) | Plan::Slow(..) => {}
             Plan::Count(runs) if self.started >= runs => self.is_done = is_idle,
             _ if !self.rehearsal.repeats() && !is_first => self.is_done = is_idle,
+            // The servers of a control are frozen by the end of its fault phase.
+            Plan::Control if !self.rehearsal.repeats() && faults_last => {}
             // The only run begins where faults are likely.
             _ if !self.rehearsal.repeats() && is_idle => {
                 self.lanes[0].due = Some(now + self.draw(0, self.phase / 2))
@@ -207,11 +214,17 @@ impl Schedule {
             .is_some_and(|since| now >= since + self.recovery)
     }
 
-    /// Whether a node is to start the suite now.
-    pub(crate) fn take_due(&mut self, node: NodeId, now: Time) -> bool {
-        if self.lane(node).due.take_if(|due| *due <= now).is_none() {
+    /// Whether a node is to start the suite now. A long fault that has been `steady_since` a time gets a run whenever its age has doubled.
+    pub(crate) fn take_due(&mut self, node: NodeId, now: Time, steady_since: Option<Time>) -> bool {
+        let is_needless = |since: Time| {
+            now >= since + MONOTONY && now.since(since) < self.last_start.since(since) * 2
+        };
+        if steady_since.is_some_and(is_needless)
+            || self.lane(node).due.take_if(|due| *due <= now).is_none()
+        {
             return false;
         }
+        self.last_start = now;
         let mut others = self
             .lanes
             .iter_mut()

@@ -156,17 +156,26 @@ pub(crate) fn period(case: &Case, run: &Finished, rehearsal: &Rehearsal) -> [Tim
     }
 }
 
-/// The trial without faults in which a test is as slow as it was in this run; none if nothing has delayed it.
-pub(crate) fn slow_plan(case: &Case, run: &Finished, rehearsal: &Rehearsal) -> Option<Plan> {
+/// The run of the rehearsal that stands for this one, and the time of a test in it.
+fn rehearsed<'a>(
+    case: &Case,
+    run: &Finished,
+    rehearsal: &'a Rehearsal,
+) -> Option<(&'a Finished, RangeInclusive<Time>)> {
     let (calm, (_, usual)) = rehearsal
         .run(run.number)
         .zip(rehearsal.case(run.number, &case.name))?;
-    let (own, usual) = (window(case, run, rehearsal), window(usual, calm, rehearsal));
-    let delay = run.wire.longest_delay(&own.outer);
-    let requests = calm.wire.requests_in(&usual.outer);
+    Some((calm, window(usual, calm, rehearsal).outer))
+}
+
+/// The trial without faults in which a test is as slow as it was in this run; none if nothing has delayed it.
+pub(crate) fn slow_plan(case: &Case, run: &Finished, rehearsal: &Rehearsal) -> Option<Plan> {
+    let (calm, usual) = rehearsed(case, run, rehearsal)?;
+    let delay = run.wire.longest_delay(&window(case, run, rehearsal).outer);
+    let requests = calm.wire.requests_in(&usual);
     // Rounding lets the scenarios of a sweep share their trials.
     let rounded = Span::millis((delay.as_nanos() / 1_000_000).next_power_of_two());
-    (delay > calm.wire.longest_delay(&usual.outer) + ROUNDING).then_some(Plan::Slow(
+    (delay > calm.wire.longest_delay(&usual) + ROUNDING).then_some(Plan::Slow(
         calm.number,
         [requests.start, requests.end],
         rounded,
@@ -210,6 +219,7 @@ impl Policy {
             earliest_end,
             is_exact,
         } = window(case, run, rehearsal);
+        let usual = rehearsed(case, run, rehearsal).map(|(calm, during)| calm.wire.usual(&during));
         match self.counts {
             _ if matches(&self.convicting, case) => Verdict::Wrong,
             _ if matches(&self.tolerated, case) => {
@@ -220,7 +230,7 @@ impl Policy {
             _ if !run.hangs && UNAVAILABLE.is_match(message) => {
                 Verdict::Tolerated("its message says that a service was unavailable")
             }
-            _ if run.wire.has_setback(&outer, &rehearsal.course(run.number)) => {
+            _ if run.wire.has_setback(&outer, &usual.unwrap_or_default()) => {
                 Verdict::Tolerated("one of its requests has failed, and was not repeated")
             }
             _ if run.hangs || run.wire.waits(&outer).is_empty() => Verdict::Wrong,

@@ -28,7 +28,7 @@ enum Outcome {
     Failed,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Kind {
     Read,
     /// It has a hash of its method and its path, without the parts that have a digit.
@@ -73,7 +73,16 @@ pub(crate) struct Wire {
 
 /// The requests of HTTP that a run has got answers to, in order. Repetitions and reads in a row count once.
 #[derive(Clone, Default)]
-pub(crate) struct Course(Vec<Kind>);
+struct Course(Vec<Kind>);
+
+/// What a test does without faults.
+#[derive(Default)]
+pub(crate) struct Usual {
+    /// That of its whole run.
+    course: Course,
+    /// For each kind of write, how often the test sends one and the same.
+    copies: BTreeMap<Kind, usize>,
+}
 
 impl Kind {
     fn is_write(self) -> bool {
@@ -240,7 +249,7 @@ impl Wire {
     }
 
     /// Its course until a time.
-    pub(crate) fn course(&self, until: Time) -> Course {
+    fn course(&self, until: Time) -> Course {
         let answered = self
             .exchanges
             .iter()
@@ -252,31 +261,54 @@ impl Wire {
         Course(answered.iter().map(|exchange| exchange.kind).collect())
     }
 
-    /// Whether a request in this time has failed, and was not repeated with success. A request that was never sent counts as repeated,
-    /// unless the run may lack a write of its `usual` course.
-    pub(crate) fn has_setback(&self, during: &RangeInclusive<Time>, usual: &Course) -> bool {
-        let course = self.course(*during.end());
-        let lacks_write = |at: Time| course.may_lack_write(usual, self.course(at).0.len());
-        let mut repaired = netsplit::SortedSet::new();
-        let own = self
-            .exchanges
+    /// What a run without faults shows of the test that it has in this time.
+    pub(crate) fn usual(&self, during: &RangeInclusive<Time>) -> Usual {
+        let (mut counts, mut copies) = (BTreeMap::<_, usize>::new(), BTreeMap::<_, usize>::new());
+        for write in self.exchanges[self.requests_in(during)]
             .iter()
-            .filter(|exchange| during.contains(&exchange.at));
-        own.rev().any(|exchange| match exchange.outcome {
-            Outcome::Answered => {
-                repaired.extend([
-                    (NO_PORT, None),
-                    (exchange.port, None),
-                    (exchange.port, exchange.key),
-                ]);
-                false
-            }
-            Outcome::Failed => {
-                exchange.key.is_none() && lacks_write(exchange.at)
-                    || !repaired.contains(&(exchange.port, exchange.key))
-            }
-            Outcome::Open => false,
-        })
+            .filter(|exchange| exchange.kind.is_write())
+        {
+            let count = counts.entry(write.key).or_default();
+            *count += 1;
+            let most = copies.entry(write.kind).or_default();
+            *most = (*most).max(*count);
+        }
+        let course = self.course(Time::NEVER);
+        Usual { course, copies }
+    }
+
+    /// Whether a request in this time has failed, and was not repeated with success. An equal write is no repetition if the test sends
+    /// that many anyway. A request that was never sent counts as repeated, unless the run may lack a write of its usual course.
+    pub(crate) fn has_setback(&self, during: &RangeInclusive<Time>, usual: &Usual) -> bool {
+        let (course, own) = (
+            self.course(*during.end()),
+            &self.exchanges[self.requests_in(during)],
+        );
+        let is_repeated = |place: usize, failed: &Exchange| {
+            let is_answer = |other: &&Exchange| {
+                other.outcome == Outcome::Answered
+                    && [NO_PORT, other.port].contains(&failed.port)
+                    && failed.key.is_none_or(|key| other.key == Some(key))
+            };
+            let Some(answer) = own[place..].iter().find(is_answer) else {
+                return false;
+            };
+            let equal = own
+                .iter()
+                .filter(is_answer)
+                .filter(|other| other.key == answer.key);
+            usual
+                .copies
+                .get(&answer.kind)
+                .is_none_or(|copies| equal.count() >= *copies)
+                && (failed.key.is_some()
+                    || !course.may_lack_write(&usual.course, self.course(failed.at).0.len()))
+        };
+        let mut failed = own
+            .iter()
+            .enumerate()
+            .filter(|(_, exchange)| exchange.outcome == Outcome::Failed);
+        failed.any(|(place, exchange)| !is_repeated(place, exchange))
     }
 
     pub(crate) fn requests(&self) -> usize {
@@ -375,17 +407,17 @@ mod tests {
 
     #[test]
     fn error_is_a_setback_unless_its_request_is_repeated_with_success() {
-        assert!(wire("POST /a 503, GET /a 200").has_setback(&ALWAYS, &Course::default()));
-        assert!(wire("POST /a 201, POST /a 500").has_setback(&ALWAYS, &Course::default()));
+        assert!(wire("POST /a 503, GET /a 200").has_setback(&ALWAYS, &Usual::default()));
+        assert!(wire("POST /a 201, POST /a 500").has_setback(&ALWAYS, &Usual::default()));
         assert!(
             !wire("POST /a 503, wait, POST /a 201, GET /a 404")
-                .has_setback(&ALWAYS, &Course::default())
+                .has_setback(&ALWAYS, &Usual::default())
         );
     }
 
     #[test]
     fn refused_connection_is_a_setback_if_a_write_is_missing() {
-        let usual = wire("POST /a 201, POST /b 201, GET /b 200").course(Time::NEVER);
+        let usual = wire("POST /a 201, POST /b 201, GET /b 200").usual(&ALWAYS);
         let with_second_refused = |steps| {
             let mut wire = wire(steps);
             wire.exchanges[1].key = None;
@@ -400,7 +432,7 @@ mod tests {
     #[test]
     fn next_write_is_not_taken_for_the_repetition_of_a_refused_one() {
         let with_first_refused = |steps, usual| {
-            let (mut own, usual) = (wire(steps), wire(usual).course(Time::NEVER));
+            let (mut own, usual) = (wire(steps), wire(usual).usual(&ALWAYS));
             own.exchanges[0].key = None;
             own.has_setback(&ALWAYS, &usual)
         };
@@ -409,6 +441,16 @@ mod tests {
         assert!(with_first_refused("POST /a/7 500, POST /a/8 201", alike));
         let retried = "POST /a/7 500, POST /a/7 201, POST /b 404";
         assert!(!with_first_refused(retried, unlike));
+    }
+
+    #[test]
+    fn equal_write_is_no_repetition_if_the_test_sends_it_anyway() {
+        let usual = wire("POST /a 201, POST /a 409").usual(&ALWAYS);
+        assert!(wire("POST /a 503, POST /a 201").has_setback(&ALWAYS, &usual));
+        assert!(!wire("POST /a 503, POST /a 201, POST /a 201").has_setback(&ALWAYS, &usual));
+        let mut never_sent = wire("POST /a 503, POST /a 201");
+        never_sent.exchanges[0].key = None;
+        assert!(never_sent.has_setback(&ALWAYS, &usual));
     }
 
     #[test]

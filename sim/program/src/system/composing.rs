@@ -118,21 +118,17 @@ impl Run {
             match reported {
                 Reported::Failure(_) => {}
                 Reported::Calm(span) => self.orders.push(Order::Calm(span)),
-                Reported::Event(name) => {
-                    if let Some(kind) = self
-                        .system
-                        .vocabulary
-                        .events
-                        .iter()
-                        .position(|known| *known == name)
-                    {
-                        out.note(Event {
-                            kind,
-                            name: name.into(),
-                        });
-                    }
-                }
+                Reported::Event(name) => self.note(name, out),
             }
+        }
+    }
+
+    /// Reports an event, if the scenario has one with this name.
+    pub(crate) fn note(&self, name: String, out: &mut Outbox<System>) {
+        let mut events = self.system.vocabulary.events.iter();
+        if let Some(kind) = events.position(|known| *known == name) {
+            let name = name.into();
+            out.note(Event { kind, name });
         }
     }
 }

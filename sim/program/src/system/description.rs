@@ -303,7 +303,7 @@ impl Description {
         let name = words.next().unwrap_or_default();
         // A role or a word such as `any` stands for one server here, and for all if it can name several.
         let is_one = |word: &str| {
-            ["any", "that_node"].contains(&word)
+            ["any", "that_node", "that_peer"].contains(&word)
                 || self.vocabulary.roles.iter().any(|it| it == word)
         };
         let (services, all) = (&self.vocabulary.services, self.nodes.keys());

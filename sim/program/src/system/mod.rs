@@ -34,6 +34,7 @@ mod schema;
 mod service_names;
 mod setup;
 pub(crate) mod shared;
+mod sizes;
 mod suite;
 mod suite_trials;
 mod survey;

@@ -112,6 +112,7 @@ impl Mode for System {
         disk_text: Some(storage::describe),
         has_kernel: true,
         truncate: Some(Message::truncate),
+        payload: Message::payload,
         follow_up: Request::follow_up,
         validate,
         needs_disk_space: |record| record.is_refused,

@@ -131,6 +131,12 @@ pub(crate) struct Class {
     pub(crate) signals: Words,
     /// Patterns of the files that sweeps damage, if it survives `corrupt_file`. Default: all that it has written.
     pub(crate) damaged_files: Words,
+    /// What sweeps do to one of its servers, in this order, such as `["remove", "wipe", "join"]`: names under `[options.commands]`, and
+    /// `crash`, `stop` or `wipe`. If `start` follows one of these faults, the server stays down until there. Each part waits for the
+    /// success of the command before it, which is the event `NAME succeeds`.
+    pub(crate) cycle: Words,
+    /// The numbers of its servers that sweeps try, such as `3..5`, with both ends. Default: that under `nodes`.
+    pub(crate) sizes: String,
 }
 
 /// The signals with which servers are stopped.

@@ -1,6 +1,7 @@
 //! Whether the system has started, and its setup has left the run something to test.
 
 use netsplit::{Span, Time};
+use netsplit_testbed::faults::FaultSpec;
 use netsplit_testbed::run::Run;
 use netsplit_testbed::run::claims::{ClaimKind, Evidence, SETUP};
 use netsplit_testbed::scenario::Setup;
@@ -108,6 +109,15 @@ pub(super) fn judge(scenario: &Setup, run: &mut Run, shared: &shared::Run, compl
 /// What was over when the setup ended, unless the file accepts that.
 fn spent(scenario: &Setup, run: &Run, end: Time) -> Option<String> {
     let is_accepted = |name| scenario.expect.is_untested(name);
+    // A fault at a point or on a file may be meant for the start.
+    let is_timed = |spec: &FaultSpec| !spec.is_step() && !spec.is_narrow();
+    let mut faults = (0..scenario.faults.len()).filter(|it| is_timed(&scenario.faults[*it]));
+    if scenario.expect.has_optional_faults
+        && scenario.last_fault().is_some()
+        && faults.clone().count() == 0
+    {
+        return None;
+    }
     if end >= Time::ZERO + scenario.length {
         return (!is_accepted("workload")).then(|| "the fault phase".to_owned());
     }
@@ -124,7 +134,6 @@ fn spent(scenario: &Setup, run: &Run, end: Time) -> Option<String> {
             .max();
         last.is_some_and(|it| it <= end) && !is_accepted(&scenario.fault_keys[*index])
     };
-    let mut faults = (0..scenario.faults.len()).filter(|it| !scenario.faults[*it].is_step());
     match scenario.expect.has_optional_faults {
         true => (faults.clone().count() > 0 && faults.all(|it| is_spent(&it)))
             .then(|| "all faults".to_owned()),

@@ -68,7 +68,8 @@ pub(crate) struct Run {
     pub(crate) measured: Option<Span>,
     /// The scenario, from which trials are made.
     pub(super) source: Source,
-    pub(super) seed: u64,
+    /// The seed with whose draws it begins, and its own.
+    pub(super) seeds: [u64; 2],
     /// The gaps that its scenario accepts.
     pub(super) untested: Vec<Name>,
     pub(crate) guests: Guests,
@@ -195,7 +196,7 @@ fn guests(system: &Description, aim: &Aim, options: &RunOptions) -> Guests {
 
 impl Run {
     pub(super) fn new(
-        (seed, aim): (u64, Aim),
+        (seed_of_run, aim): (u64, Aim),
         system: Arc<Description>,
         setup: &Setup,
         options: &RunOptions,
@@ -204,6 +205,7 @@ impl Run {
             Measures::Load { from } => Time::ZERO + from,
             _ => Time::NEVER,
         };
+        let seed = setup.first_seed(seed_of_run);
         let counts = (setup.workload.clients, setup.servers.len());
         let limits = limits(&system, setup);
         let (waiting, starting) = first_starts(&system);
@@ -234,7 +236,7 @@ impl Run {
             suite_runs: Vec::new(),
             interruptions: Vec::new(),
             discovery: Discovery::new(&system, &aim),
-            seed,
+            seeds: [seed, seed_of_run],
             untested: setup.expect.untested.clone(),
             aim,
             measured: None,

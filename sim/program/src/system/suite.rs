@@ -167,7 +167,7 @@ impl Run {
             Verdict::Wrong => "fails".to_owned(),
             Verdict::Impatient(moment) => {
                 let plan = Plan::Patient(run.number, [moment, run.ended]);
-                let again = suite_trials::patient_run((&self.source, self.seed), plan);
+                let again = suite_trials::patient_run((&self.source, self.seeds[1]), plan);
                 if !again.is_some_and(|again| self.fails_again(case, &again, rehearsal)) {
                     return Err("the system was only late");
                 }
@@ -216,7 +216,7 @@ impl Run {
 
     /// Acquits the system if the test also fails in as many runs of the suite without faults.
     fn compare_with_calm(&mut self, case: &Case, run: &Finished) -> Result<(), &'static str> {
-        let runs = suite_trials::calm_runs((&self.source, self.seed), run.number + 1);
+        let runs = suite_trials::calm_runs((&self.source, self.seeds[0]), run.number + 1);
         let Some(suite) = &self.suite else {
             return Ok(());
         };

@@ -103,7 +103,8 @@ pub(super) fn calm_runs((source, seed): (&Source, u64), count: usize) -> Arc<Vec
     let mut document = Document::read(source).unwrap_or_default();
     document
         .0
-        .retain(|key, _| !["fault", "step", "expect", "heal"].contains(&key));
+        .retain(|key, _| !["fault", "step", "expect", "heal", "prefix_seed"].contains(&key));
+    document.set(&["seeds"], Some("0..1".into()));
     document.set(&["duration"], Some("1s".into()));
     let (source, count) = (
         Source::new(source.path.clone(), document.write("")),

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use netsplit::NodeId;
+use netsplit::{NodeId, Span};
 use netsplit_testbed::journal::{self, Observation, Observed, Observer};
 use netsplit_testbed::run::Measures;
 use netsplit_testbed::scenario::{Name, ScenarioError};
@@ -21,6 +21,8 @@ pub(super) struct Survey {
     pub(super) jobs: BTreeSet<NodeId>,
     /// The nodes that talk to each other, each pair with the one first that begins.
     pub(super) links: Vec<[NodeId; 2]>,
+    /// The time in which the test suite has run once, if there is one.
+    pub(super) round: Option<Span>,
 }
 
 #[derive(Default)]
@@ -65,6 +67,9 @@ impl Survey {
                     events: Vec::from_iter(messages.map(|it| format!("{EVENT_PREFIX}{it}").into())),
                     jobs: shared.completed.clone(),
                     links: Vec::new(),
+                    // A sweep has a slower disk.
+                    round: (shared.suite_runs.first())
+                        .map(|first| first.ended.since(run.origin) * 3 / 2),
                 }
             })
         });

@@ -14,7 +14,7 @@ use super::any_mode::Systems;
 use super::mode::System;
 use super::scenario::SystemScenario;
 use super::survey::Survey;
-use super::{opaque, vocabulary};
+use super::{opaque, sizes, vocabulary};
 
 /// Names that `survives` can have.
 pub(super) fn fault_names() -> Vec<&'static str> {
@@ -29,6 +29,25 @@ pub(super) fn generator(
 ) -> Result<ScenarioGenerator, ScenarioError> {
     let source = original(overrides.options)?;
     let original = SystemScenario::read(&source, systems)?;
+    let mut generator = of_file(seed, overrides, (&source, &original), systems)?;
+    if !generator.needs_survey()
+        && let Some((source, resized)) = sizes::resized(&original, seed, systems)?
+    {
+        generator = of_file(seed, overrides, (&source, &resized), systems)?;
+    }
+    // A test with its own clients makes the survey itself.
+    Ok(match systems.drivers {
+        Some(_) => generator,
+        None => crate::pace::surveyed(systems, generator),
+    })
+}
+
+fn of_file(
+    seed: u64,
+    overrides: Overrides,
+    (source, original): (&Source, &SystemScenario),
+    systems: &Systems,
+) -> Result<ScenarioGenerator, ScenarioError> {
     let (setup, options) = (original.setup(), original.options());
     if let Some(why) = &setup.missing {
         return Err(ScenarioError::new(&setup.source, None, why));
@@ -37,9 +56,7 @@ pub(super) fn generator(
     (names.servers, names.services) = (own.servers.clone(), own.services.clone());
     let is_application = !names.services.is_empty() && setup.servers.len() > 1;
     let survey = match original.has_composer() || is_application {
-        true => Survey::of(&setup.source.text, || {
-            SystemScenario::read(&source, systems)
-        })?,
+        true => Survey::of(&setup.source.text, || SystemScenario::read(source, systems))?,
         false => Arc::default(),
     };
     if original.has_composer() {
@@ -48,10 +65,11 @@ pub(super) fn generator(
     let setup = &without_jobs(setup, &survey);
     let mode = names.apply(ModeInfo::of::<System>());
     let mut generator = ScenarioGenerator::of_file(mode, setup, &options.survives.names(), seed)?
-        .along_links(&survey.links);
+        .along_links(&survey.links)
+        .with_round(survey.round);
     // A test with its own clients measures the pace itself.
     if systems.drivers.is_none() {
-        let accepts_padding = opaque::accepts_padding(&original);
+        let accepts_padding = opaque::accepts_padding(original);
         // Only our own clients show a pace.
         let mut pace = match original.system.has_suite() && options.is_autonomous() {
             true => Pace::default(),
@@ -60,7 +78,7 @@ pub(super) fn generator(
         pace.takes_any_value = accepts_padding || original.has_padding();
         generator = generator.paced(&pace).sharing_starts();
         if accepts_padding {
-            generator = generator.edited(opaque::padding_edit(&original));
+            generator = generator.edited(opaque::padding_edit(original));
         }
     }
     // Such a client is killed to give up, and each new start costs as much as hundreds of operations.
@@ -68,8 +86,8 @@ pub(super) fn generator(
         generator = generator.without_faults(&["abandon"]);
     }
     if let Some(bug) = overrides.bug.map(Value::from) {
-        generator =
-            generator.edited(move |document| document.set(&["options", "bug"], Some(bug.clone())));
+        generator = generator
+            .edited_for_seed(move |document| document.set(&["options", "bug"], Some(bug.clone())));
     }
     let lease = options.workload().has_leases.then_some(options.lease);
     Ok(generator

@@ -6,7 +6,9 @@ use std::ops::RangeInclusive;
 use netsplit_format::words::SIGNALS;
 use netsplit_testbed::Source;
 use netsplit_testbed::scenario::document::Document;
-use netsplit_testbed::scenario::{Class, Name, Operable, OperationInfo, Vocabulary};
+use netsplit_testbed::scenario::{
+    CYCLE_FAULTS, CYCLE_START, Class, Name, Operable, OperationInfo, Vocabulary, success_of,
+};
 use netsplit_workloads::Operation;
 use netsplit_workloads::calls::Choice;
 use toml::Value;
@@ -14,6 +16,7 @@ use toml::Value;
 use super::mode::OWN_EVENTS;
 use super::options::{self, Options};
 use super::service_names::is_name_of_service;
+use super::sizes;
 use crate::harness::assertions::EVENT_PREFIX;
 use crate::values::Words;
 
@@ -26,7 +29,7 @@ const FURTHER_LETTERS: RangeInclusive<char> = '!'..='`';
 const MOST_COMMANDS: usize = 200;
 
 /// What a fault can name besides a class or a role.
-const TARGETS: &str = "any minority majority others all clients that_node any_zone";
+const TARGETS: &str = "any minority majority others all clients that_node that_peer any_zone";
 
 /// The variables that netsplit gives to templates.
 const VARIABLES: &str = "name number address class version nodes peers node named bug dir folder";
@@ -200,6 +203,7 @@ fn check_class(
             ),
         ));
     }
+    check_sweeps(options, class)?;
     let is_signal = |name: &&str| {
         SIGNALS
             .iter()
@@ -210,6 +214,34 @@ fn check_class(
         false => Err((
             "signals",
             format!("use any of {}", SIGNALS.map(|it| it.0).join(", ")),
+        )),
+    }
+}
+
+/// Checks the `cycle` and the `sizes` of a class. The error has the key.
+fn check_sweeps(options: &Options, class: &options::Class) -> Result<(), (&'static str, String)> {
+    let is_known = |part: &&str| {
+        options.commands.contains_key(*part) || CYCLE_FAULTS.contains(part) || *part == CYCLE_START
+    };
+    if let Some(part) = class.cycle.names().iter().find(|part| !is_known(part)) {
+        let known = CYCLE_FAULTS.join(", ");
+        return Err((
+            "cycle",
+            format!(
+                "`{part}` is unknown: use names under [options.commands], and {known} or {CYCLE_START}"
+            ),
+        ));
+    }
+    match sizes::parse(&class.sizes) {
+        _ if class.sizes.is_empty() => Ok(()),
+        _ if !options.compose.is_empty() => Err((
+            "sizes",
+            "leave it out: the compose file gives the number of replicas".to_owned(),
+        )),
+        Some(sizes) if *sizes.end() <= MOST_SERVERS => Ok(()),
+        _ => Err((
+            "sizes",
+            format!("write a range from 1 to {MOST_SERVERS}, such as \"3..5\""),
         )),
     }
 }
@@ -232,7 +264,16 @@ pub(super) fn of(options: &Options) -> Vocabulary {
     let roles = BTreeSet::from_iter(classes.clone().flat_map(|it| it.roles.keys().cloned()));
     let mut events = Vec::from_iter(OWN_EVENTS.iter().map(|it| (*it).to_owned()));
     let logged = classes.flat_map(|it| it.events.keys().chain(it.checks().map(|it| it.2)).cloned());
-    for event in roles.iter().map(|it| event_of(it)).chain(logged) {
+    let cycles = options.nodes.values().flat_map(|class| class.cycle.names());
+    let successes = cycles
+        .filter(|part| options.commands.contains_key(*part))
+        .map(success_of);
+    for event in roles
+        .iter()
+        .map(|it| event_of(it))
+        .chain(logged)
+        .chain(successes)
+    {
         events.extend((!events.contains(&event)).then_some(event));
     }
     let mut vocabulary = Vocabulary::default();
@@ -259,6 +300,7 @@ pub(super) fn of(options: &Options) -> Vocabulary {
             commands: class.commands.keys().cloned().collect(),
             versions: owned(&class.versions),
             damaged_files: owned(&class.damaged_files),
+            cycle: owned(&class.cycle),
         };
     }
     vocabulary.has_drivers = options.nodes.values().any(|class| class.is_driver);

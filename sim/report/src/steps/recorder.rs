@@ -94,7 +94,9 @@ impl Observer for Recorder {
                 ..
             } => return self.take_send(observation, message, kind, fate),
             Role { former, role } if former.and(role).is_none() => return,
-            Status { .. } | FaultPart { .. } | Violation | Tracing | Timeout(_) => return,
+            Status { .. } | FaultPart { .. } | Violation | Tracing | Timeout(_) | Point(_) => {
+                return;
+            }
             Start | Crash | Role { .. } | Fault | Recovery => LineKind::Upheaval,
             Other(_) | Completion(..) => LineKind::Other,
             Arrival { .. } | Timer | FlushEnd { .. } | Invocation(..) => LineKind::Input,

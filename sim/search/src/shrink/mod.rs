@@ -4,7 +4,8 @@
 //! and is kept if the same guarantee is still violated for the same cause (`trial.rs`). The first step removes in one run all that
 //! the failing run shows to be needless (`strikes.rs`). Then faults and their repetitions are removed with their targets as written,
 //! since `leader` also fits a smaller system. Each keeps its random draws through its `id` (`identities.rs`), so one run decides
-//! whether the failure needs it. At last targets and times are replaced by those of the run, and reduced further.
+//! whether the failure needs it. At last targets and times are replaced by those of the run, and reduced further. A fault that is left
+//! with an odd time gets its point instead, and one that needs only one port, connection or file is limited to that (`narrow.rs`).
 //!
 //! The result has no more lines than the original, its comment and expectations aside, no longer duration, and no more faults that
 //! strike. If the faults of the run would break that rule, it has the faults as they are written.
@@ -14,6 +15,7 @@
 
 mod episodes;
 mod identities;
+mod narrow;
 mod nearest;
 mod portable;
 mod renumber;

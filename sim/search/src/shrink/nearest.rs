@@ -24,8 +24,8 @@ impl Shrinker<'_> {
             let kind = fault.keys().find(|key| !WHEN.contains(&key.as_str()));
             let kind = kind.map(String::as_str).unwrap_or_default();
             let time = |key: &str| fault.get(key).and_then(toml::Value::as_str);
-            let name = match (time("after"), time("at")) {
-                (Some(event), _) => format!("{kind} after \"{event}\""),
+            let name = match (fault.get("after"), time("at")) {
+                (Some(event), _) => format!("{kind} after {event}"),
                 (None, at) => format!("{kind} at {}", at.unwrap_or_default()),
             };
             let repeats = time("every").map(|period| format!(" and every {period}"));

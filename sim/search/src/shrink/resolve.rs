@@ -28,6 +28,11 @@ pub(super) fn resolve(
         else {
             continue;
         };
+        // A point says more than a time and a node, and stays right when the system changes.
+        if fault.get("after").is_some_and(Value::is_table) {
+            all.extend((!all.contains(fault)).then(|| fault.clone()));
+            continue;
+        }
         let is_conditional = kinds().any(|kind| kind.key == key && kind.is_conditional);
         for part in &record.parts {
             // Of its two records, the one in which it was set counts, and not the one in which it struck.

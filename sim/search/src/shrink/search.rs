@@ -3,8 +3,11 @@
 use std::ops::ControlFlow;
 
 use netsplit::SortedSet;
+use netsplit_testbed::run::reached_points;
 use netsplit_testbed::scenario::document::Document;
+use toml::Table;
 
+use super::narrow::{self, MOST_VARIANTS, Struck};
 use super::steps::{self, Step};
 use super::trial::Trial;
 use super::{Failure, Shrinker, strikes};
@@ -104,7 +107,57 @@ impl<'a> Search<'a> {
         for step in [Step::Needless, Step::Identities] {
             self.repeat(step, 1, &mut self.result.clone());
         }
+        for place in 0..self.result.faults().min(FEW_FAULTS) {
+            self.narrow(place);
+        }
         Trial::new(self.shrinker.modes).with_final_expectations(self.result)
+    }
+
+    /// Gives one fault of the result each narrower form with which the failure stays.
+    fn narrow(&mut self, place: usize) {
+        let ways: [fn(&Struck) -> Vec<Table>; _] = [
+            |fault| fault.on_ports(),
+            |fault| fault.on_files(),
+            |fault| fault.at_points(),
+            |fault| fault.on_connection(),
+        ];
+        let (trial, faults) = (
+            Trial::new(self.shrinker.modes),
+            self.result.document.faults(),
+        );
+        let scenario = trial
+            .read(&self.result.document)
+            .filter(|scenario| narrow::may_narrow(&faults[place], scenario.setup()));
+        let Some(scenario) = scenario.filter(|_| !(self.shrinker.enough)()) else {
+            return;
+        };
+        let reached = &reached_points(&*scenario, self.result.run.seed);
+        for way in ways {
+            let (best, setup) = (self.result.clone(), scenario.setup());
+            let mut faults = best.document.faults();
+            let record = best
+                .run
+                .faults
+                .iter()
+                .find(|record| record.spec == Some(place));
+            let variants = record.map_or(Vec::new(), |record| {
+                way(&Struck {
+                    fault: &faults[place],
+                    record,
+                    setup,
+                    reached,
+                })
+            });
+            let candidates = Vec::from_iter(variants.into_iter().map(|variant| {
+                faults[place] = variant;
+                best.document.with_faults(faults.clone())
+            }));
+            self.events = self.events.max(best.cost * MOST_VARIANTS as u64);
+            if let Some((_, narrower)) = self.first_failing(&best, &candidates) {
+                self.result = narrower;
+                (self.on_progress)(&self.result);
+            }
+        }
     }
 
     fn affords_search(&self, from: &Failure) -> bool {

@@ -41,7 +41,7 @@ impl<'a> Trial<'a> {
     }
 
     /// A step can lead to an invalid scenario.
-    fn read(&self, document: &Document) -> Option<Box<dyn Runnable>> {
+    pub(super) fn read(&self, document: &Document) -> Option<Box<dyn Runnable>> {
         modes::read(self.modes, &Source::new("shrunk.toml", document.write(""))).ok()
     }
 

@@ -184,13 +184,15 @@ fn repeated(document: &Document, event: Option<&str>) -> Document {
 
 /// The ways to widen a failure, the most promising first.
 fn widenings(original: &Failure, small: &Failure) -> Vec<Document> {
-    let mut bases = vec![small.document.clone()];
+    // With it all seeds would take one course up to the last fault.
+    let own = small.document.with(&["prefix_seed"], None);
+    let mut bases = vec![own.clone()];
     // Shrinking has also removed the clients and the noise that let the bug show under other seeds.
-    let mut busy = small.document.clone();
+    let mut busy = own.clone();
     for key in ["workload", "network", "disk"] {
         busy.set(&[key], original.document.at(&[key]).cloned());
     }
-    bases.extend(Some(busy).filter(|it| *it != small.document));
+    bases.extend(Some(busy).filter(|it| *it != own));
     let events = ["a response"]
         .into_iter()
         .chain(small.rare_events.first().map(String::as_str));

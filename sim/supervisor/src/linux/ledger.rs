@@ -184,13 +184,12 @@ impl Ledger {
         let bytes = bytes.start..bytes.start + self.fitting(before.inode, &bytes)?;
         let mut length = bytes.end - bytes.start;
         if let Some(disk) = self.disk_of(path) {
-            length = disk.room(before.inode, &bytes);
+            length = disk.room((path, before.inode), &bytes);
             disk.admit(path, length, length == 0)?;
             disk.mark_written(before.inode, bytes.start..bytes.start + length);
             disk.tell(|| FileEvent::Write(path.to_owned(), bytes.start..bytes.start + length));
             disk.accesses.extend(
-                (bytes.start + length < bytes.end)
-                    .then(|| DiskAccess::RefusedWrite(path.to_owned())),
+                (bytes.start + length < bytes.end).then(|| DiskAccess::Refused(path.to_owned())),
             );
         }
         self.space
@@ -235,7 +234,7 @@ impl Ledger {
             return fail(Errno::ENOSPC);
         }
         if let Some(disk) = self.disk_of(path) {
-            let is_short = disk.room(inode, bytes) < bytes.end - bytes.start;
+            let is_short = disk.room((path, inode), bytes) < bytes.end - bytes.start;
             disk.admit(path, 0, is_short)?;
             disk.mark_allocated(inode, bytes);
         }
@@ -442,6 +441,22 @@ impl Ledger {
 
     pub(crate) fn set_fault(&mut self, fault: Option<DiskFault>) {
         self.disk.iter_mut().for_each(|it| it.set_fault(fault));
+    }
+
+    pub(crate) fn set_file_faults(&mut self, faults: Vec<(DiskFault, PathBuf)>) {
+        if let Some(disk) = &mut self.disk {
+            disk.file_faults = faults;
+        }
+    }
+
+    /// Refuses a read if a fault wants that. `path` is the one that the guest knows.
+    pub(crate) fn admit_read(&mut self, path: &Path) -> Result<()> {
+        let has_faults = self
+            .disk
+            .as_ref()
+            .is_some_and(|disk| !disk.file_faults.is_empty());
+        let disk = has_faults.then(|| self.disk_of(path)).flatten();
+        disk.map_or(Ok(()), |disk| disk.admit_read(path))
     }
 
     pub(crate) fn persist_all(&mut self) -> std::io::Result<()> {

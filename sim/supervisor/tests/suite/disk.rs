@@ -243,7 +243,7 @@ fn full_disk_takes_what_fits_and_refuses_new_pages() {
     );
     assert!(
         node.accesses
-            .contains(&DiskAccess::RefusedWrite("/data/f".into()))
+            .contains(&DiskAccess::Refused("/data/f".into()))
     );
     node.directory.set_fault(None);
     node.check("write a more => 4");

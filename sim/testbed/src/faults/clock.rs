@@ -1,8 +1,8 @@
-//! Steps and freezes of wall clocks. Repetitions can overlap and then add up, so generated ones do not repeat under a limit.
+//! Steps and freezes of wall clocks, and clocks that run fast or slow. Repetitions can overlap and then add up, so generated ones do not repeat under a limit.
 
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 
-use netsplit_format::fault_file::StepClockFile;
+use netsplit_format::fault_file::{DriftFile, StepClockFile};
 
 use super::prelude::*;
 use super::reader::ON_PURPOSE;
@@ -12,18 +12,26 @@ kinds! {
         is_possible = has_margin, generate = generate_step, may_repeat = |system| system.clock_margin.is_none();
     freeze_clock: Clock => |reader, on| Ok(Fault::Clock { on: reader.group(on)?, fault: ClockFault::Freeze }), warn = warn_of_freeze,
         is_possible = has_margin, duration = duration_of_freeze, may_repeat = |system| system.clock_margin.is_none();
+    // A mode in Rust declares the drift that it survives, and sweeps give its clocks that for a whole run.
+    drift: Clock => read_drift, is_possible = |system| system.mode.hosts_programs && has_margin(system),
+        generate = generate_drift, duration = duration_of_freeze, may_repeat = |system| system.clock_margin.is_none();
 }
+
+/// The parts per million that can be added to the speed of a clock: from a tenth of that speed to ten times.
+pub(crate) const DRIFTS_PPM: RangeInclusive<i64> = -900_000..=9_000_000;
 
 /// Smallest step or freeze of a wall clock.
 const SMALLEST_FAULT: Span = Span::micros(10);
 
-/// Kind of wall clock fault.
+/// Kind of clock fault.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ClockFault {
     /// The clock steps by this many nanoseconds, forward or back, and steps back when the fault ends.
     Step(i64),
     /// The clock is frozen, and correct again when the fault ends.
     Freeze,
+    /// Both clocks are fast by so many parts per million, or slow.
+    Drift(i64),
 }
 
 fn read_step(reader: &Reader, step: &StepClockFile) -> Read {
@@ -42,6 +50,38 @@ fn read_step(reader: &Reader, step: &StepClockFile) -> Read {
     }
     let fault = ClockFault::Step(by);
     Ok(Fault::Clock { on, fault })
+}
+
+fn read_drift(reader: &Reader, DriftFile { on, by }: &DriftFile) -> Read {
+    let number = by
+        .get_ref()
+        .strip_suffix("ppm")
+        .and_then(|number| number.trim().parse().ok());
+    let Some(ppm) = number.filter(|ppm| DRIFTS_PPM.contains(ppm)) else {
+        let help = "write from \"-900000ppm\" to \"9000000ppm\"; \"1000000ppm\" doubles the speed";
+        return Err(reader
+            .at(by.span(), "this is no drift of a clock")
+            .help(help));
+    };
+    let (most, size) = (reader.within.fault_model.drift_ppm, ppm.unsigned_abs());
+    if size > u64::from(most) && !reader.mode.hosts_programs {
+        let (what, limit) = (
+            format!("a drift of {size}ppm"),
+            format!("It survives up to {most}ppm."),
+        );
+        let permits = |model: &netsplit::FaultModel| u64::from(model.drift_ppm) >= size;
+        return Err(reader.beyond_fault_model(by.span(), (&what, &limit), &permits));
+    }
+    let (on, fault) = (reader.group(on)?, ClockFault::Drift(ppm));
+    Ok(Fault::Clock { on, fault })
+}
+
+/// None of these puts a clock further off than a freeze would.
+fn generate_drift(sampler: &mut Sampler) -> Value {
+    let by = sampler
+        .rng
+        .one(&["1000000ppm", "-500000ppm", "100000ppm", "-100000ppm"]);
+    table!(on = sampler.target(), by = by).into()
 }
 
 /// Nanoseconds, negative if the text begins with `-`.
@@ -118,8 +158,13 @@ fn duration_of_freeze(sampler: &mut Sampler, least: Span, most: Span) -> SpanRan
 
 impl Behavior for ClockFault {
     fn describe(&self, on: Labels) -> String {
-        let ClockFault::Step(nanos) = *self else {
-            return format!("wall clock of {} is frozen", &on[0]);
+        let nanos = match *self {
+            ClockFault::Step(nanos) => nanos,
+            ClockFault::Freeze => return format!("wall clock of {} is frozen", &on[0]),
+            ClockFault::Drift(ppm @ ..0) => {
+                return format!("clocks of {} are slow by {}ppm", &on[0], -ppm);
+            }
+            ClockFault::Drift(ppm) => return format!("clocks of {} are fast by {ppm}ppm", &on[0]),
         };
         let way = if nanos < 0 { "back" } else { "forward" };
         let by = Span::nanos(nanos.unsigned_abs());

@@ -187,7 +187,7 @@ impl Index<usize> for Labels<'_> {
 
 /// Conduct of a fault in a run.
 pub(crate) trait Behavior {
-    /// Description for traces and reports. Coverage takes the first word for the kind of fault.
+    /// Description for traces and reports.
     fn describe(&self, on: Labels) -> String;
 
     /// Action that each part begins and ends.

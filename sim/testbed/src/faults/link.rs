@@ -11,7 +11,7 @@ kinds! {
     clog: Links => |reader, it| read_plain(reader, it, LinkFault::Clog),
         is_possible = has_links, comes_with = &[], generate = generate, timing = Timing::Flapping,
         does = &[(TakesAway, 1), (Dulls, 1)], aim = |rng, target| either_way(rng, target).into();
-    slow_link: Links => |reader, it| read(reader, [&it.from, &it.to], &it.message, LinkFault::Slow(reader.factor(&it.factor)?)),
+    slow_link: Links => |reader, it| read(reader, [&it.from, &it.to], (&it.message, &it.port), LinkFault::Slow(reader.factor(&it.factor)?)),
         comes_with = &[], generate = slow_link;
     flaky_link: Links => read_flaky,
         is_possible = |system| has_links(system) && !PACKET_FAULTS.iter().all(|key| system.mode.excludes(key)),
@@ -22,8 +22,13 @@ kinds! {
 pub const PACKET_FAULTS: [&str; 5] = ["loss", "duplicate", "late_duplicate", "reorder", "corrupt"];
 
 fn read_plain(reader: &Reader, file: &Spanned<LinksFile>, effect: LinkFault) -> Read {
-    let LinksFile { from, to, message } = file.get_ref();
-    read(reader, [from, to], message, effect)
+    let LinksFile {
+        from,
+        to,
+        message,
+        port,
+    } = file.get_ref();
+    read(reader, [from, to], (message, port), effect)
 }
 
 fn read_flaky(reader: &Reader, file: &Spanned<NoiseFile>) -> Read {
@@ -41,13 +46,18 @@ fn read_flaky(reader: &Reader, file: &Spanned<NoiseFile>) -> Read {
         return Err(error.help("write flaky_link = { loss = 0.1 }"));
     }
     let effect = LinkFault::PacketFaults(chances);
-    read(reader, [&file.from, &file.to], &file.message, effect)
+    read(
+        reader,
+        [&file.from, &file.to],
+        (&file.message, &file.port),
+        effect,
+    )
 }
 
 fn read(
     reader: &Reader,
     ends: [&Option<Spanned<Names>>; 2],
-    message: &Option<Spanned<String>>,
+    (message, port): (&Option<Spanned<String>>, &Option<Spanned<u16>>),
     effect: LinkFault,
 ) -> Read {
     if let [Some(from), Some(to)] = ends {
@@ -59,6 +69,7 @@ fn read(
         from: from?,
         to: to?,
         kind,
+        port: reader.port(port.as_ref())?,
         effect,
     })
 }
@@ -123,6 +134,7 @@ pub(crate) struct Links {
     pub(crate) named: [bool; 2],
     /// Kind of message, with its name; none for all kinds.
     pub(crate) kind: Option<(usize, &'static str)>,
+    pub(crate) port: Option<u16>,
     pub(crate) effect: LinkFault,
 }
 
@@ -134,6 +146,7 @@ impl Links {
             from: self.named[0].then(|| bound.next()).flatten(),
             to: self.named[1].then(|| bound.next()).flatten(),
             kind: self.kind.map(|(kind, _)| kind),
+            port: self.port,
             effect: self.effect,
         }
     }
@@ -147,6 +160,10 @@ impl Behavior for Links {
             [false, true] => format!("to {}", &on[0]),
             [true, true] => format!("{} -> {}", &on[0], &on[1]),
         };
+        let links = self
+            .port
+            .iter()
+            .fold(links, |links, port| format!("{links} at port {port}"));
         let message = self.kind.map_or("message", |(_, name)| name);
         match self.effect {
             LinkFault::Drop => format!("drop every {message} {links}"),

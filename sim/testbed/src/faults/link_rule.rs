@@ -77,14 +77,38 @@ pub struct LinkRule {
     pub to: Option<Vec<usize>>,
     /// Kind of message; none for all.
     pub kind: Option<usize>,
+    /// Port of the connections and datagrams; none for all.
+    pub port: Option<u16>,
     /// Effect.
     pub effect: LinkFault,
 }
 
+/// What rules know of a message.
+#[derive(Clone, Copy)]
+pub struct Packet {
+    /// Its kind.
+    pub kind: usize,
+    /// The port to which it or its stream goes; 0 if it has none.
+    pub port: u16,
+}
+
+impl From<usize> for Packet {
+    fn from(kind: usize) -> Packet {
+        Packet { kind, port: 0 }
+    }
+}
+
 impl LinkRule {
+    /// Whether it leaves some messages of its links alone.
+    pub(crate) fn is_narrow(&self) -> bool {
+        self.kind.is_some() || self.port.is_some()
+    }
+
     #[inline]
-    pub(crate) fn is_for(&self, from: usize, to: usize, kind: usize) -> bool {
-        self.kind.is_none_or(|only| only == kind) && self.covers(from, to)
+    pub(crate) fn is_for(&self, from: usize, to: usize, Packet { kind, port }: Packet) -> bool {
+        self.kind.is_none_or(|only| only == kind)
+            && self.port.is_none_or(|only| only == port)
+            && self.covers(from, to)
     }
 
     /// Whether it applies to any message of a link.

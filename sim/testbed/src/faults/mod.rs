@@ -17,6 +17,7 @@ mod names;
 mod operator;
 mod partition;
 mod pause;
+mod point;
 mod reader;
 mod rolling;
 mod sampler;
@@ -46,9 +47,12 @@ mod prelude {
     pub(super) use crate::random::Stream;
 }
 
-use netsplit::{NodeId, SpanRange};
+use std::sync::Arc;
+
+use netsplit::{FileError, NodeId, SpanRange};
 use toml::Value;
 
+pub(crate) use self::clock::DRIFTS_PPM;
 use self::kind::{Behavior, Labels};
 pub use self::kind::{Facility, FaultKind};
 pub(crate) use self::kind::{Harm, Read, Timing};
@@ -57,8 +61,10 @@ use self::link_rule::{LinkFault, LinkRule};
 pub(crate) use self::names::{NO_SERVICE, WORDS};
 pub use self::operator::Operation;
 pub(crate) use self::operator::Order;
+pub use self::point::Point;
 pub(crate) use self::reader::{FaultLimits, FindsRemedy, ModeFacts, Reader, Remedy, percent};
 pub(crate) use self::sampler::{Sampler, System};
+pub use self::streams::Connections;
 use self::target::{Candidates, Group, PartitionShape};
 pub use self::{
     clock::ClockFault, crash::CrashKind, crash_at::CrashPoint, disk::DiskFault, dns::DnsFault,
@@ -120,6 +126,8 @@ pub enum Fault {
         to: Option<Group>,
         /// Kind of message, with its name; none for all kinds.
         kind: Option<(usize, &'static str)>,
+        /// Port of the connections and datagrams; none for all.
+        port: Option<u16>,
         /// Effect on these messages.
         effect: LinkFault,
     },
@@ -129,6 +137,17 @@ pub enum Fault {
         from: Group,
         /// Peers.
         to: Group,
+        /// Those of the streams that are struck.
+        which: Connections,
+    },
+    /// One such stream is reset in place of the next reply on it.
+    LoseReply {
+        /// Openers.
+        from: Group,
+        /// Peers.
+        to: Group,
+        /// Those of the streams that may be struck.
+        which: Connections,
     },
     /// The streams that one group has opened to the other stall, while all other messages between the groups pass.
     StallStreams {
@@ -138,6 +157,8 @@ pub enum Fault {
         to: Group,
         /// Whether the direction from the opener stalls, and the direction to the opener.
         directions: [bool; 2],
+        /// Those of the streams that are struck.
+        which: Connections,
     },
     /// Swizzle-clogging, as in FoundationDB: clogs a random subset of the group one by one, then unclogs it in another
     /// order.
@@ -181,7 +202,16 @@ pub enum Fault {
         /// Kind of disk fault.
         fault: DiskFault,
     },
-    /// Wall clock fault.
+    /// An operation fails on some files of real servers.
+    Files {
+        /// Targets.
+        on: Group,
+        /// What fails.
+        error: FileError,
+        /// Pattern of the files.
+        files: String,
+    },
+    /// Clock fault.
     Clock {
         /// Targets.
         on: Group,
@@ -232,12 +262,48 @@ pub enum Fault {
 }
 
 /// Event that a fault waits for.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub struct EventTrigger {
-    /// Kind of event: those of the mode, and behind them those that the world sees in any server.
-    pub kind: usize,
+    /// The event or the point.
+    pub awaited: Awaited,
     /// Time from the event to the fault.
     pub delay: SpanRange,
+}
+
+/// What a fault waits for.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Awaited {
+    /// A kind of event: those of the mode, and behind them those that the world sees in any server.
+    Event(usize),
+    /// A point.
+    Point(Arc<Point>),
+}
+
+impl EventTrigger {
+    /// The point that it waits for, if it waits for one.
+    pub fn point(&self) -> Option<&Point> {
+        match &self.awaited {
+            Awaited::Point(point) => Some(point),
+            Awaited::Event(_) => None,
+        }
+    }
+}
+
+impl FaultSpec {
+    /// The point that it waits for, if it waits for one.
+    pub fn point(&self) -> Option<&Point> {
+        self.after.as_ref()?.point()
+    }
+
+    /// Whether it strikes at a point or on some files only.
+    pub fn is_narrow(&self) -> bool {
+        self.point().is_some() || matches!(self.kind, Fault::Files { .. })
+    }
+
+    /// Whether its repetitions are the times that its point is reached.
+    pub(crate) fn counts_points(&self) -> bool {
+        self.point().is_some() && self.every.is_none()
+    }
 }
 
 /// Fault as specified by a scenario.
@@ -270,26 +336,31 @@ impl Fault {
                 from,
                 to,
                 kind,
+                port,
                 effect,
             } => {
-                let (named, kind, effect) = ([from.is_some(), to.is_some()], *kind, *effect);
-                (
-                    from.iter().chain(to).collect(),
-                    Box::new(link::Links {
-                        named,
-                        kind,
-                        effect,
-                    }),
-                )
+                let links = link::Links {
+                    named: [from.is_some(), to.is_some()],
+                    kind: *kind,
+                    port: *port,
+                    effect: *effect,
+                };
+                (from.iter().chain(to).collect(), Box::new(links))
             }
-            Fault::ResetStreams { from, to } => (vec![from, to], Box::new(streams::Streams(None))),
+            Fault::ResetStreams { from, to, which } => {
+                (vec![from, to], Box::new(streams::Reset(*which)))
+            }
+            Fault::LoseReply { from, to, which } => {
+                (vec![from, to], Box::new(streams::LostReply(*which)))
+            }
             Fault::StallStreams {
                 from,
                 to,
                 directions,
+                which,
             } => (
                 vec![from, to],
-                Box::new(streams::Streams(Some(*directions))),
+                Box::new(streams::Stall(*directions, *which)),
             ),
             Fault::Swizzle(on) => (vec![on], Box::new(swizzle::Swizzle)),
             Fault::Crash { on, how } => (vec![on], Box::new(*how)),
@@ -300,6 +371,7 @@ impl Fault {
             Fault::Pause(on) => (vec![on], Box::new(pause::Pause)),
             Fault::SlowCpu { on, factor } => (vec![on], Box::new(slow_cpu::SlowCpu(*factor))),
             Fault::Disk { on, fault } => (vec![on], Box::new(*fault)),
+            Fault::Files { on, error, files } => (vec![on], Box::new(disk::Files(*error, files))),
             Fault::Clock { on, fault } => (vec![on], Box::new(*fault)),
             Fault::DnsRemove(on) => (vec![on], Box::new(dns::Dns(None))),
             Fault::Dns { on, fault } => (vec![on], Box::new(dns::Dns(Some(*fault)))),
@@ -375,14 +447,16 @@ pub(crate) enum FaultAction {
     /// Clogs all links of the nodes, in both directions.
     Clog,
     /// Stalls the direction from the opener, the direction to it, or both.
-    StallStreams([bool; 2]),
-    ResetStreams,
+    StallStreams([bool; 2], Connections),
+    ResetStreams(Connections),
+    LoseReply(Connections),
     Down(CrashKind),
     /// Crashes each node when it reaches the point.
     CrashTrigger(CrashPoint),
     Pause,
     SlowCpu(u32),
     Disk(DiskFault),
+    Files(FileError, String),
     Clock(ClockFault),
     DnsRemove,
     Dns(DnsFault),
@@ -413,13 +487,17 @@ impl FaultAction {
         use FaultAction::*;
         match self {
             Cut(_) | CutOneWay => Category::Cut,
-            LinkRule(it) if it.kind.is_none() && it.effect == LinkFault::Drop => Category::Cut,
-            LinkRule(_) | Clog | StallStreams(_) => Category::Link,
+            LinkRule(it)
+                if it.kind.is_none() && it.port.is_none() && it.effect == LinkFault::Drop =>
+            {
+                Category::Cut
+            }
+            LinkRule(_) | Clog | StallStreams(..) => Category::Link,
             Down(how) => Category::Down(*how),
             CrashTrigger(_) => Category::Down(CrashKind::Crash),
             Pause | SlowCpu(_) | Disk(_) | Clock(_) | DnsRemove | Dns(_) => Category::Node,
-            Abandon(_) => Category::Node,
-            ResetStreams | DropQueue(..) | Tell | Invoke(_) => Category::Instant,
+            Files(..) | Abandon(_) => Category::Node,
+            ResetStreams(_) | LoseReply(_) | DropQueue(..) | Tell | Invoke(_) => Category::Instant,
         }
     }
 
@@ -430,6 +508,7 @@ impl FaultAction {
     fn can_flap(&self) -> bool {
         match self {
             FaultAction::Disk(fault) => matches!(fault, DiskFault::Slow(_) | DiskFault::Stalled),
+            FaultAction::Files(..) => false,
             _ => !matches!(self.category(), Category::Down(_) | Category::Instant),
         }
     }

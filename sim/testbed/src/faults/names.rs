@@ -14,7 +14,7 @@ use crate::name::{Class, texts};
 pub(crate) const NO_SERVICE: char = '@';
 
 /// Targets that every scenario has.
-pub(crate) const WORDS: [(&str, Target); 7] = [
+pub(crate) const WORDS: [(&str, Target); 8] = [
     ("any", Target::Any),
     ("minority", Target::Minority),
     ("majority", Target::Majority),
@@ -22,6 +22,7 @@ pub(crate) const WORDS: [(&str, Target); 7] = [
     ("all", Target::All),
     ("clients", Target::Clients),
     ("that_node", Target::ThatNode),
+    ("that_peer", Target::ThatPeer),
 ];
 
 impl Reader<'_> {

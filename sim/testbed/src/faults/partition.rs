@@ -233,6 +233,7 @@ mod tests {
             completed: &[],
             zones: &[],
             that_node: None,
+            that_peer: None,
         };
         let fault = Fault::ShapedPartition(shape);
         let groups = fault

@@ -42,6 +42,8 @@ pub struct ModeFacts {
     pub(crate) runs_programs: bool,
     /// Whether they are real servers, on machines that operators reach.
     pub(crate) hosts_programs: bool,
+    /// Whether its processes have sockets and files.
+    pub(crate) has_kernel: bool,
     /// The role that one server has while nothing fails, if that was measured.
     pub(crate) chief: Option<Name>,
     /// The time of a failover, if that was measured.

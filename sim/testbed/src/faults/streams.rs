@@ -1,13 +1,36 @@
-//! Faults of the streams that one group has opened to another: resets and stalls.
+//! Faults of the streams that one group has opened to another: resets, stalls and lost replies.
 
-use netsplit_format::fault_file::StallFile;
+use netsplit_format::fault_file::{ReplyFile, ResetFile, StallFile};
 
 use super::prelude::*;
 
 kinds! {
-    reset_streams: Streams => |reader, it| read_ends(reader, &it.from, &it.to).map(|(from, to)| Fault::ResetStreams { from, to }),
-        is_possible = is_possible, generate = |sampler| ends(sampler).into(), timing = Timing::Instant;
+    reset_streams: Streams => read_reset, is_possible = is_possible, generate = |sampler| ends(sampler).into(), timing = Timing::Instant;
     stall_streams: Streams => read_stall, is_possible = is_possible, generate = generate_stall;
+    // At a random time it would be a reset of one stream, so sweeps have it only behind a request.
+    lose_reply: Streams => read_reply, is_possible = |_| false, generate = |sampler| ends(sampler).into(), timing = Timing::Instant;
+}
+
+/// Those of the streams between two groups that a fault strikes.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Connections {
+    /// The port to which they were opened; none for all.
+    pub port: Option<u16>,
+    /// Whether it is only one: that of the point of the fault, or else a random one.
+    pub is_one: bool,
+}
+
+impl Connections {
+    fn describe(self, effect: &str, on: &Labels) -> String {
+        let subject = if self.is_one { "one stream" } else { "streams" };
+        let port = self.port.map(|port| format!(" at port {port}"));
+        format!(
+            "{subject} {effect}, opened by {} to {}{}",
+            &on[0],
+            &on[1],
+            port.unwrap_or_default()
+        )
+    }
 }
 
 /// Directions of a stream: to the node to which it was opened, and from there.
@@ -23,6 +46,23 @@ fn read_ends(reader: &Reader, from: &Spanned<Names>, to: &Spanned<Names>) -> Rea
     Err(reader.at(from.span(), message).help(help))
 }
 
+fn read_which(reader: &Reader, port: Option<&Spanned<u16>>, is_one: bool) -> Read<Connections> {
+    let port = reader.port(port)?;
+    Ok(Connections { port, is_one })
+}
+
+fn read_reset(reader: &Reader, file: &ResetFile) -> Read {
+    let (from, to) = read_ends(reader, &file.from, &file.to)?;
+    let which = read_which(reader, file.port.as_ref(), file.one)?;
+    Ok(Fault::ResetStreams { from, to, which })
+}
+
+fn read_reply(reader: &Reader, file: &ReplyFile) -> Read {
+    let (from, to) = read_ends(reader, &file.from, &file.to)?;
+    let which = read_which(reader, file.port.as_ref(), true)?;
+    Ok(Fault::LoseReply { from, to, which })
+}
+
 fn read_stall(reader: &Reader, file: &StallFile) -> Read {
     let (from, to) = read_ends(reader, &file.from, &file.to)?;
     let one_way = |direction| reader.one_of(direction, "direction", &DIRECTIONS);
@@ -31,6 +71,7 @@ fn read_stall(reader: &Reader, file: &StallFile) -> Read {
         from,
         to,
         directions,
+        which: read_which(reader, file.port.as_ref(), file.one)?,
     })
 }
 
@@ -51,21 +92,44 @@ fn generate_stall(sampler: &mut Sampler) -> Value {
     stall.into()
 }
 
-/// A stall in these directions, or else a reset.
-pub(super) struct Streams(pub(super) Option<[bool; 2]>);
+pub(super) struct Reset(pub(super) Connections);
 
-impl Behavior for Streams {
+impl Behavior for Reset {
     fn describe(&self, on: Labels) -> String {
-        let effect = match self.0 {
-            None => "reset",
-            Some([true, false]) => "stalled from the opener",
-            Some([false, true]) => "stalled to the opener",
-            Some(_) => "stalled in both directions",
-        };
-        format!("streams {effect}, opened by {} to {}", &on[0], &on[1])
+        self.0.describe("reset", &on)
     }
 
     fn action(&self) -> FaultAction {
-        (self.0).map_or(FaultAction::ResetStreams, FaultAction::StallStreams)
+        FaultAction::ResetStreams(self.0)
+    }
+}
+
+pub(super) struct LostReply(pub(super) Connections);
+
+impl Behavior for LostReply {
+    fn describe(&self, on: Labels) -> String {
+        self.0.describe("loses its next reply", &on)
+    }
+
+    fn action(&self) -> FaultAction {
+        FaultAction::LoseReply(self.0)
+    }
+}
+
+/// A stall in these directions.
+pub(super) struct Stall(pub(super) [bool; 2], pub(super) Connections);
+
+impl Behavior for Stall {
+    fn describe(&self, on: Labels) -> String {
+        let effect = match self.0 {
+            [true, false] => "stalled from the opener",
+            [false, true] => "stalled to the opener",
+            _ => "stalled in both directions",
+        };
+        self.1.describe(effect, &on)
+    }
+
+    fn action(&self) -> FaultAction {
+        FaultAction::StallStreams(self.0, self.1)
     }
 }

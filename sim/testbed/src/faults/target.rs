@@ -41,6 +41,8 @@ pub enum Target {
     Clients,
     /// Node at which the event happened that the fault waited for.
     ThatNode,
+    /// Receiver of the message at the point that the fault waited for.
+    ThatPeer,
     /// All nodes of a zone, with its name.
     Zone(u16, String),
     /// All nodes of a random zone, by the number of zones.
@@ -97,6 +99,8 @@ pub struct Candidates<'a> {
     pub zones: &'a [Option<u16>],
     /// Slot of the node at which the fault's event happened.
     pub that_node: Option<usize>,
+    /// Slot of the receiver of the message at the fault's point.
+    pub that_peer: Option<usize>,
 }
 
 /// Binds the targets of some groups: returns the slots of each group, or none if a target matches no node.
@@ -197,7 +201,7 @@ impl Target {
     fn pass(&self) -> u8 {
         match self {
             Target::Node(_) | Target::Role(_) | Target::All | Target::Clients => 0,
-            Target::ThatNode | Target::Service(_) => 0,
+            Target::ThatNode | Target::ThatPeer | Target::Service(_) => 0,
             Target::Class(..) | Target::Zone(..) | Target::AnyZone(_) => 0,
             Target::Any | Target::AnyReplica(_) | Target::Minority | Target::Majority => 1,
             Target::Others => 2,
@@ -248,6 +252,7 @@ impl Target {
                 Target::Any.slots(candidates, taken, draws)
             }
             Target::ThatNode => candidates.that_node.into_iter().collect(),
+            Target::ThatPeer => candidates.that_peer.into_iter().collect(),
             Target::Zone(zone, _) => candidates.zone(*zone),
             Target::AnyZone(zones) => {
                 let mut open: Few<u16> = (0..*zones).collect();
@@ -284,6 +289,7 @@ impl fmt::Display for Target {
             Target::All => f.write_str("all"),
             Target::Clients => f.write_str("clients"),
             Target::ThatNode => f.write_str("that_node"),
+            Target::ThatPeer => f.write_str("that_peer"),
             Target::Zone(_, name) => f.write_str(name),
             Target::AnyZone(_) => f.write_str("any_zone"),
         }

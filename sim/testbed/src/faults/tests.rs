@@ -21,6 +21,7 @@ fn bind(fault: &Fault, ordinal: u32) -> Option<Vec<Vec<usize>>> {
         completed: &[],
         zones: &[Some(0), Some(1), Some(1), None, Some(0), Some(1)],
         that_node: None,
+        that_peer: None,
     };
     fault.bind(
         &candidates,
@@ -110,6 +111,7 @@ fn link_rule_takes_bound_groups_in_order() {
             from,
             to,
             kind: Some((3, "x")),
+            port: None,
             effect: LinkFault::Clog,
         };
         let rule = fault.link_rule(&bind(&fault, 0).unwrap()).unwrap();

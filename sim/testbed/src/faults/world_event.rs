@@ -46,7 +46,7 @@ impl WorldEvent {
         Self::NAMES[self as usize]
     }
 
-    /// Its [`EventTrigger::kind`](super::EventTrigger::kind) in a mode with these events of its own, which come first.
+    /// Its [kind](super::Awaited::Event) in a mode with these events of its own, which come first.
     pub(crate) fn kind(self, own: &[Name]) -> usize {
         own.len() + self as usize
     }

@@ -37,7 +37,7 @@ impl ScenarioGenerator {
             return self;
         }
         self.mode.themes = &[];
-        self.edited(move |document| {
+        self.edited_for_seed(move |document| {
             document.set(&["expect", "invariants"], Some(false.into()));
             if checks == BlackBox::ReadyMade {
                 document.set(&["expect", "ready_made_invariants"], Some(true.into()));

@@ -128,7 +128,7 @@ mod tests {
                         assert!(spec.every.is_none());
                         match fault {
                             ClockFault::Step(nanos) => Span::nanos(nanos.unsigned_abs()),
-                            ClockFault::Freeze => spec.duration.max,
+                            ClockFault::Freeze | ClockFault::Drift(_) => spec.duration.max,
                         }
                     }
                     _ => Span::ZERO,

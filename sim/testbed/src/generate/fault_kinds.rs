@@ -78,7 +78,13 @@ mod tests {
 
     #[test]
     fn excluded_fault_is_in_no_scenario() {
-        let has = |text: &str, key| text.split_whitespace().any(|word| word == key);
+        // `[clock]` has a key with the name of a fault.
+        let has = |text: &str, key| {
+            let lines = text.lines().filter(|line| !line.starts_with("drift = \""));
+            lines
+                .flat_map(str::split_whitespace)
+                .any(|word| word == key)
+        };
         let all = generated_without(&[]);
         for key in ["slow_link", "flaky_link", "dns_remove", "rolling", "heal"] {
             assert!(has(&all, key), "{key}");

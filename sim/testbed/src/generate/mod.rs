@@ -20,6 +20,8 @@
 //! Programs bring their system in a `swept_file`, and name the faults that they survive (`survives`). They get their faults from the same
 //! function as every mode, `Draft::add_faults`.
 //!
+//! Some seeds of any system strike at the points that a `survey` has found, or have a fault that outlasts its timers.
+//!
 //! Each family of faults is a motif: a function of a `stage` that adds to a `plan`. The finished plan is printed as a scenario file, since errors and
 //! reports name its lines. That file can be kept, shrunk and run again with the same digest.
 
@@ -45,10 +47,13 @@ mod quiet_end;
 mod refused;
 mod scale;
 mod stage;
+pub(crate) mod survey;
 mod survives;
 mod swept_file;
 mod swept_load;
 mod theme;
+
+use std::rc::Rc;
 
 use netsplit::Span;
 use netsplit_format::document::Document;
@@ -65,6 +70,8 @@ pub use self::pace::Pace;
 use self::plan::{Edit, Plan};
 pub(crate) use self::refused::refused_choices;
 use self::scale::Scale;
+use self::survey::Survey;
+pub use self::survey::{SingleFault, point_of};
 pub use self::survives::{check_survives, survivable};
 pub use self::swept_file::SHARED_STARTS;
 use self::swept_file::SweptFile;
@@ -93,8 +100,11 @@ pub struct ScenarioGenerator {
     nodes: Option<String>,
     /// File that gives all but the faults. Without one, that is drawn from the constants of the mode.
     file: Option<SweptFile>,
+    /// The pace as it was measured, and that of its seed.
+    measured: Pace,
     pace: Pace,
     edits: Vec<Edit>,
+    survey: Option<Survey>,
 }
 
 impl ScenarioGenerator {
@@ -108,8 +118,10 @@ impl ScenarioGenerator {
             mode,
             nodes: None,
             file: None,
+            measured: Pace::default(),
             pace: Pace::default(),
             edits: Vec::new(),
+            survey: None,
         }
     }
 
@@ -129,7 +141,7 @@ impl ScenarioGenerator {
             self.mode.facts.roles.clone_from(&pace.roles);
         }
         self.mode.facts.chief.clone_from(&pace.chief);
-        self.pace = pace.of_seed(self.seed);
+        (self.measured, self.pace) = (pace.clone(), pace.of_seed(self.seed));
         self.mode.facts.failover = self.pace.failover;
         self
     }
@@ -141,10 +153,27 @@ impl ScenarioGenerator {
         self
     }
 
-    /// Changes the scenario when it is complete.
+    /// Changes the scenario when it is complete, and the runs of a survey too. The change must be the same for all seeds.
     #[must_use]
-    pub fn edited(mut self, edit: impl Fn(&mut Document) + 'static) -> ScenarioGenerator {
-        self.edits.push(Box::new(edit));
+    pub fn edited(self, edit: impl Fn(&mut Document) + 'static) -> ScenarioGenerator {
+        self.with_edit(Rc::new(edit), true)
+    }
+
+    /// Changes only the scenario of its seed, as by an injected bug.
+    #[must_use]
+    pub fn edited_for_seed(self, edit: impl Fn(&mut Document) + 'static) -> ScenarioGenerator {
+        self.with_edit(Rc::new(edit), false)
+    }
+
+    fn with_edit(
+        mut self,
+        change: Rc<dyn Fn(&mut Document)>,
+        is_of_system: bool,
+    ) -> ScenarioGenerator {
+        self.edits.push(Edit {
+            change,
+            is_of_system,
+        });
         self
     }
 
@@ -165,7 +194,9 @@ impl ScenarioGenerator {
         let document = match &self.file {
             Some(file) => {
                 let mut document = file.for_controls(&self.pace);
-                self.edits.iter().for_each(|edit| edit(&mut document));
+                self.edits
+                    .iter()
+                    .for_each(|edit| (edit.change)(&mut document));
                 document
             }
             // All of a few keys may be absent at the moment at which the disks are erased.
@@ -192,7 +223,7 @@ impl ScenarioGenerator {
         &self,
         read: &dyn Fn(&Source) -> Result<T, ScenarioError>,
     ) -> Result<(T, Vec<String>), ScenarioError> {
-        if self.file.is_none() && self.edits.is_empty() {
+        if self.file.is_none() && self.edits.is_empty() && self.survey.is_none() {
             return self.first_accepted(|plan| Ok((read(&plan.print())?, plan.parts())));
         }
         let plan = self.plan()?;
@@ -200,6 +231,17 @@ impl ScenarioGenerator {
     }
 
     fn plan(&self) -> Result<Plan, ScenarioError> {
+        if let Some(mut plan) = self
+            .survey
+            .as_ref()
+            .and_then(|survey| survey.plan(self.seed))
+        {
+            plan.settings
+                .set(&["bug"], self.bug.clone().map(Into::into));
+            if self.file.is_some() || self.mode.read(&plan.print()).is_ok() {
+                return Ok(plan);
+            }
+        }
         match &self.file {
             Some(file) => Ok(file.plan(self.mode.clone(), &self.pace, self.seed)),
             None => self.first_accepted(|plan| self.mode.read(&plan.print()).map(|_| plan)),
@@ -232,6 +274,14 @@ impl ScenarioGenerator {
 
 fn path_of(mode: &ModeInfo, seed: u64) -> String {
     format!("{}-{seed}.toml", mode.name)
+}
+
+/// The first sentence of a scenario that is made from the file with this path, or from a mode.
+fn origin_of(mode: &ModeInfo, file: Option<&str>, seed: u64) -> String {
+    match file.filter(|path| !path.starts_with(&format!("{}-", mode.name))) {
+        Some(path) => format!("Generated from {path} with seed {seed}."),
+        None => format!("Generated from seed {seed}."),
+    }
 }
 
 fn is_fault_free(seed: u64) -> bool {

@@ -13,9 +13,9 @@ impl ScenarioGenerator {
     pub fn with_leases(self, lease: Option<Span>) -> ScenarioGenerator {
         let seed = self.seed;
         match lease.filter(|_| !is_fault_free(seed)) {
-            Some(lease) => {
-                self.edited(move |document| add_pauses(document, lease, seed).unwrap_or_default())
-            }
+            Some(lease) => self.edited_for_seed(move |document| {
+                add_pauses(document, lease, seed).unwrap_or_default()
+            }),
             None => self,
         }
     }

@@ -1,5 +1,7 @@
 //! A generated scenario as a value. It becomes text only here, to be stored or to be read by its mode.
 
+use std::rc::Rc;
+
 use netsplit::{Span, SpanRange};
 use netsplit_format::document::{Document, merge};
 use serde::{Serialize, Serializer};
@@ -11,7 +13,12 @@ use crate::name::Name;
 use crate::scenario::{ScenarioError, Source};
 
 /// Change of a complete scenario.
-pub(super) type Edit = Box<dyn Fn(&mut Document)>;
+#[derive(Clone)]
+pub(super) struct Edit {
+    pub(super) change: Rc<dyn Fn(&mut Document)>,
+    /// Whether it is the same for all seeds and bugs, so that a survey has it too.
+    pub(super) is_of_system: bool,
+}
 
 /// The scenario of one seed. Each motif adds to its lists.
 #[derive(Default)]
@@ -36,8 +43,11 @@ pub(super) struct Plan {
 }
 
 /// A command of an operator.
+#[derive(Clone)]
 pub(super) struct PlannedStep {
     pub(super) at: Span,
+    /// The event that it waits for, and its delay.
+    pub(super) after: Option<(String, Span)>,
     pub(super) command: Name,
     pub(super) target: String,
 }
@@ -56,7 +66,7 @@ pub(super) struct PlannedLoad {
 #[derive(Clone, Serialize)]
 pub(super) struct PlannedFault {
     pub(super) at: SpanRange,
-    pub(super) after: Option<String>,
+    pub(super) after: Option<Value>,
     pub(super) delay: Option<SpanRange>,
     pub(super) every: Option<SpanRange>,
     pub(super) only: Option<Vec<u32>>,
@@ -156,7 +166,7 @@ impl Plan {
     pub(super) fn document(&self, edits: &[Edit]) -> Result<Document, ScenarioError> {
         let mut document = Document::read(&Source::new(&self.path, &self.declared))?;
         merge(&mut document.0, self.values().0);
-        edits.iter().for_each(|edit| edit(&mut document));
+        edits.iter().for_each(|edit| (edit.change)(&mut document));
         Ok(document)
     }
 
@@ -184,7 +194,23 @@ pub(super) fn append(document: &mut Document, key: &str, entries: &[impl Seriali
 impl Serialize for PlannedStep {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let action = format!("{} {}", self.command, self.target);
-        serializer.collect_map([("at", self.at.to_string()), ("do", action)])
+        let after = self
+            .after
+            .iter()
+            .flat_map(|(event, delay)| [("after", event.clone()), ("delay", delay.to_string())]);
+        let keys = [("at", self.at.to_string())].into_iter().chain(after);
+        serializer.collect_map(keys.chain([("do", action)]))
+    }
+}
+
+impl PlannedStep {
+    pub(super) fn new(at: Span, command: Name, target: &Target) -> PlannedStep {
+        PlannedStep {
+            at,
+            after: None,
+            command,
+            target: target.to_string(),
+        }
     }
 }
 
@@ -217,7 +243,7 @@ impl PlannedFault {
 
     /// Lets the fault wait for an event, if there is one.
     pub(super) fn after<'a>(&mut self, event: impl Into<Option<&'a str>>) -> &mut PlannedFault {
-        self.after = event.into().map(str::to_owned);
+        self.after = event.into().map(Value::from);
         self
     }
 
@@ -302,7 +328,11 @@ mod tests {
         let cut = FaultEffect::partition(Target::ThatNode, Target::Others);
         let fault = plan.add(Span::secs(1), Span::secs(2), cut);
         fault.after("a response").within(Span::millis(5));
-        let (source, nothing) = (plan.print(), Box::new(|_: &mut Document| {}));
+        let nothing = Edit {
+            change: Rc::new(|_| {}),
+            is_of_system: true,
+        };
+        let source = plan.print();
         assert_eq!(plan.print_edited(&[nothing]).unwrap(), source);
         assert!(source.text.contains("# Made of: motif blackout.\nmode"));
         let added = "at = '1s'\nafter = 'a response'\ndelay = '0s..5ms'\nfor = '2s'\npartition = ['that_node', 'others']";

@@ -12,12 +12,14 @@ use super::motifs::Draft;
 use super::outline::Shape;
 use super::plan::{Plan, later, text};
 use super::scale::Scale;
+use super::survey::SURVEY_SEED;
 use super::theme::Themed;
 use super::{
     Overrides, Pace, ScenarioGenerator, application, episodes, fault_kinds, is_fault_free,
-    lasting_load, path_of, survives, swept_load,
+    lasting_load, origin_of, path_of, survives, swept_load,
 };
 use crate::faults::kinds;
+use crate::name::success_of;
 use crate::random::rng::Rng;
 use crate::scenario::{ModeInfo, ScenarioError, Setup};
 use crate::setup::latency::Latency;
@@ -69,13 +71,15 @@ const DEPEND_ON_DELAYS: [&[&str]; 5] = [
 /// A file that describes a system of programs.
 pub(super) struct SweptFile {
     /// The file as its faults see it.
-    setup: Setup,
+    pub(super) setup: Setup,
     /// Whether only one server loses power.
     one_loses_power: bool,
     /// Whether its scenarios have one of a few starts.
     shares_starts: bool,
     /// The servers that talk to each other, each pair with the one first that begins.
     pub(super) links: Vec<[NodeId; 2]>,
+    /// The time in which its test suite has run once, if it has one.
+    pub(super) round: Option<Span>,
     document: Document,
     /// Names under `survives` of the faults that its servers cannot have.
     unfit: Vec<String>,
@@ -93,8 +97,11 @@ impl ScenarioGenerator {
         seed: u64,
     ) -> Result<ScenarioGenerator, ScenarioError> {
         mode.has_disks = survives::has_disks(&mode);
-        // A server that exits is down already.
-        mode.events.retain(|it| it != "exits");
+        // A server that exits is down already, and a command succeeds at a client.
+        let cycles = mode.servers.iter().flat_map(|class| &class.operable.cycle);
+        let successes = Vec::from_iter(cycles.map(|part| success_of(part)));
+        mode.events
+            .retain(|event| event != "exits" && !successes.iter().any(|own| own == event));
         let facts = &mut mode.facts;
         facts.excluded_faults.extend(survives::excluded(survives));
         (facts.runs_programs, facts.generator, facts.messages) = (true, &GENERATOR, &[]);
@@ -129,6 +136,7 @@ impl ScenarioGenerator {
             one_loses_power: false,
             shares_starts: false,
             links: Vec::new(),
+            round: None,
         };
         Ok(ScenarioGenerator {
             file: Some(file),
@@ -149,6 +157,13 @@ impl ScenarioGenerator {
     #[must_use]
     pub fn sharing_starts(mut self) -> ScenarioGenerator {
         self.file.iter_mut().for_each(|it| it.shares_starts = true);
+        self
+    }
+
+    /// Lets a survey end when the test suite of the swept file has run once, which takes this time.
+    #[must_use]
+    pub fn with_round(mut self, round: Option<Span>) -> ScenarioGenerator {
+        self.file.iter_mut().for_each(|file| file.round = round);
         self
     }
 
@@ -199,30 +214,56 @@ impl SweptFile {
             .with(&["duration"], Some(duration.to_string().into()))
     }
 
-    /// The plan of a seed. It has no `violated`, which is about the faults of the file.
-    pub(super) fn plan(&self, mut mode: ModeInfo, pace: &Pace, seed: u64) -> Plan {
-        let mut document = self.document.with_faults(Vec::new());
-        let (mut setup, mut rng) = (self.setup.clone(), Rng::of("start", seed));
-        let keeps_load = keeps_load(&document, &setup);
-        let has_episodes = !keeps_load && episodes::is_chosen(&setup, seed);
-        let mut delays = self.choose_start(&mut document, seed, &mut rng);
+    /// The file with the start and the delays of a seed. It has neither faults nor `violated`, which is about them.
+    fn without_faults(&self, mode: &ModeInfo, seed: u64, rng: &mut Rng) -> (Document, Setup) {
+        let (mut document, mut setup) = (self.document.with_faults(Vec::new()), self.setup.clone());
+        document.set(&["prefix_seed"], None);
+        let mut delays = self.choose_start(&mut document, seed, rng);
         if setup.contract.converges_within.is_some() {
             delays = episodes::DELAYS[(seed % SHARED_STARTS) as usize];
         }
-        vary_delays(&mut document, &mut setup, &mode, delays);
+        vary_delays(&mut document, &mut setup, mode, delays);
         if document.at(&["expect", "violated"]).is_some() {
             document.set(&["expect", "violated"], None);
             document.set(&["expect", "beyond_fault_model"], Some(true.into()));
         }
+        (document, setup)
+    }
+
+    /// The file with a workload that keeps the evidence of a single fault.
+    pub(super) fn for_survey(&self, mode: &mut ModeInfo, pace: &Pace) -> (Document, Setup) {
+        let rng = &mut Rng::of("start", SURVEY_SEED);
+        let (settings, setup) = self.without_faults(mode, SURVEY_SEED, rng);
+        let victim = choose_victim(mode, &setup, rng);
+        (mode.facts.only_without_power, mode.facts.loses_data) =
+            (self.one_loses_power.then_some(victim), Some(victim));
+        let mut plan = Plan {
+            settings,
+            ..Plan::default()
+        };
+        match setup.contract.converges_within {
+            _ if keeps_load(&plan.settings, &setup) => {}
+            Some(_) => lasting_load::apply(&mut plan, &setup, pace, SURVEY_SEED),
+            None if pace.takes_more_keys => {
+                swept_load::apply(LoadShape::ManyKeys, &mut plan, &setup, setup.length)
+            }
+            None => {}
+        }
+        (plan.settings, setup)
+    }
+
+    /// The plan of a seed.
+    pub(super) fn plan(&self, mut mode: ModeInfo, pace: &Pace, seed: u64) -> Plan {
+        let mut rng = Rng::of("start", seed);
+        let (mut document, mut setup) = self.without_faults(&mode, seed, &mut rng);
+        let keeps_load = keeps_load(&document, &setup);
+        let has_episodes = !keeps_load && episodes::is_chosen(&setup, seed);
         let seeds = format!("{seed}..{}", seed.saturating_add(1));
         document.set(&["seeds"], text(seeds));
         let (calm, duration) = pace.times(setup.length);
         let mut plan = Plan {
             path: path_of(&mode, seed),
-            origin: match &setup.source.path {
-                path if *path == path_of(&mode, seed) => format!("Generated from seed {seed}."),
-                path => format!("Generated from {path} with seed {seed}."),
-            },
+            origin: origin_of(&mode, Some(&setup.source.path), seed),
             shape: Some(LoadShape::Usual),
             settings: document,
             ..Plan::default()
@@ -352,12 +393,13 @@ fn move_steps(document: &mut Document, phase: Range<Span>, rng: &mut Rng) {
     document.set(&["step"], Some(steps.into()));
 }
 
-/// The server that loses data. It is of a class that names files to damage, if one does.
+/// The server that loses data. It is of a class that names files to damage or has a cycle, if one does.
 fn choose_victim(mode: &ModeInfo, setup: &Setup, rng: &mut Rng) -> NodeId {
     let has_patterns = |id: &NodeId| {
-        mode.servers
-            .iter()
-            .any(|it| it.letter == id.letter() && !it.operable.damaged_files.is_empty())
+        mode.servers.iter().any(|it| {
+            it.letter == id.letter()
+                && !(it.operable.damaged_files.is_empty() && it.operable.cycle.is_empty())
+        })
     };
     let chosen = Vec::from_iter(setup.servers.iter().copied().filter(has_patterns));
     rng.one(if chosen.is_empty() {
@@ -375,7 +417,7 @@ fn lacks(name: &str) -> &'static str {
 }
 
 /// Whether a file has phases of load of its own, or bounds that depend on its load.
-fn keeps_load(document: &Document, setup: &Setup) -> bool {
+pub(super) fn keeps_load(document: &Document, setup: &Setup) -> bool {
     depends_on_delays(document) || document.at(&["load"]).is_some() || setup.workload.clients == 0
 }
 
@@ -417,7 +459,7 @@ fn vary_delays(
 }
 
 /// Gives faults the `id`s that no step has, if steps name theirs.
-fn give_ids(plan: &mut Plan) {
+pub(super) fn give_ids(plan: &mut Plan) {
     let steps = tables(&plan.settings, "step");
     let ids = steps.iter().filter_map(|step| step.get("id")?.as_integer());
     // A step without an `id` takes the one after that of the table before it.

@@ -8,6 +8,7 @@
 //! where it cannot reach the world. A world without an observer skips the journal after the check of one flag.
 
 mod observation;
+mod point;
 
 use std::cell::RefCell;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -16,6 +17,8 @@ pub use tracing::Level;
 use tracing::dispatcher::{Dispatch, get_default, with_default};
 
 pub use self::observation::{Fate, Loss, Message, MessageId, Observation, Observed};
+pub(crate) use self::point::REPLY;
+pub use self::point::{Reached, Verb};
 
 thread_local! {
     static OBSERVER: RefCell<Option<SharedObserver>> = const { RefCell::new(None) };
@@ -29,6 +32,11 @@ pub trait Observer: Send + 'static {
     /// How much the observer wants to know of real servers.
     fn detail(&self) -> Detail {
         Detail::World
+    }
+
+    /// Whether it wants [`Observed::Point`], of the runs that begin while it observes.
+    fn wants_points(&self) -> bool {
+        false
     }
 }
 
@@ -87,6 +95,17 @@ pub fn wants(detail: Detail) -> bool {
         slot.is_ok_and(|slot| slot.as_ref().is_some_and(|shared| shared.detail >= detail))
     };
     OBSERVER.try_with(wants).unwrap_or(false)
+}
+
+/// Whether this thread has an observer that wants points.
+pub(crate) fn wants_points() -> bool {
+    let shared = OBSERVER.with(|slot| slot.try_borrow().ok()?.clone());
+    shared.is_some_and(|shared| {
+        shared
+            .observer
+            .lock()
+            .is_ok_and(|observer| observer.wants_points())
+    })
 }
 
 /// Hands an observation to the observer of this thread, if there is one.

@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use netsplit::{NodeId, OpId, Span, Time};
 
-use super::Level;
+use super::{Level, Reached};
 
 /// Something that happens in a run.
 pub struct Observation<'a> {
@@ -41,6 +41,8 @@ pub enum Observed<'a> {
         /// The reason why the process does not get it, if there is one.
         loss: Option<Loss>,
     },
+    /// A server reaches a point. It has no line, and only an observer that asks for it gets it.
+    Point(&'a Reached),
     /// A timer fires.
     Timer,
     /// A thread of a real server, or a task of a test, has slept or waited in vain for so long. It has no line.

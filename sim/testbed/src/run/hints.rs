@@ -1,8 +1,11 @@
 //! Hints that a setting of the scenario may be the cause of an unexpected violation.
 
+use netsplit::plural::counted;
 use netsplit::{Span, Time, Violation};
 
+use crate::faults::FaultSpec;
 use crate::setup::Setup;
+use crate::world::FaultRecord;
 use netsplit_checkers::fault_log::FaultLog;
 
 /// Appends the hints that apply to the first violation.
@@ -22,6 +25,33 @@ pub(super) fn add(setup: &Setup, log: &FaultLog, violations: &mut [Violation]) {
         for violation in violations {
             let hint = lost_conflict(setup, log, violation);
             violation.notes.extend(hint);
+        }
+    }
+}
+
+/// Names the faults that have struck at a point or on one file before the first violation, each once.
+pub(super) fn add_points(setup: &Setup, faults: &[FaultRecord], violations: &mut [Violation]) {
+    let Some(first) = violations.first_mut() else {
+        return;
+    };
+    let is_narrow = |spec: &FaultSpec| !spec.is_step() && spec.is_narrow();
+    for (index, _) in setup
+        .faults
+        .iter()
+        .enumerate()
+        .filter(|(_, spec)| is_narrow(spec))
+    {
+        let mut own = faults
+            .iter()
+            .filter(|record| record.spec == Some(index) && record.at <= first.at);
+        if let Some(FaultRecord { at, text, .. }) = own.next() {
+            let again = match own.count() {
+                0 => String::new(),
+                more => format!(", and {}", counted(more, "more time")),
+            };
+            first
+                .notes
+                .push(format!("the fault: {text} (at {at}{again})"));
         }
     }
 }

@@ -195,6 +195,7 @@ fn judge(
             super::cause::of_programs(first, history, &result.power_losses, &result.lost);
     }
     let violations = &mut result.violations;
+    hints::add_points(setup, &result.faults, violations);
     hints::add(setup, &result.log, violations);
     let usage = usage.filter(|_| panic.is_none());
     let panic =

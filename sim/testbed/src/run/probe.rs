@@ -23,7 +23,7 @@ const SHORTEST_FAILOVER: Span = Span::millis(50);
 /// Clients fill the servers with data for so long before a silence, and their last writes spread for half as long.
 const FILLING: Span = Span::secs(1);
 
-type Read<'a> = &'a dyn Fn(&Source) -> Result<Box<dyn Runnable>, ScenarioError>;
+pub(super) type Read<'a> = &'a dyn Fn(&Source) -> Result<Box<dyn Runnable>, ScenarioError>;
 
 /// A server has taken a role, or has none.
 type Change = (Time, NodeId, Option<usize>);
@@ -181,6 +181,12 @@ impl Probe<'_> {
         Some(Silence::of(&*self.scenario(&document)?, from, most))
     }
 
+    fn timers(&self, pace: &Pace) -> Vec<Span> {
+        let apart = || self.silence(pace, true);
+        self.silence(pace, false)
+            .map_or(Vec::new(), |together| timers(&together, apart().as_ref()))
+    }
+
     /// The time of the first pause. Some systems take long to learn who could take over.
     fn first_pause(&self, pace: &Pace) -> Option<Span> {
         Some((pace.start? * 2).max(self.setup.length / 2))
@@ -229,7 +235,7 @@ pub fn without_faults(setup: &Setup) -> Option<Document> {
     let mut document = Document::read(&setup.source).ok()?;
     document
         .0
-        .retain(|key, _| !["fault", "load", "expect", "heal", "bug"].contains(&key));
+        .retain(|key, _| !["fault", "load", "expect", "heal", "bug", "prefix_seed"].contains(&key));
     let document = document
         .with(&["expect", "all_faults"], Some(false.into()))
         .with(&["expect", "beyond_fault_model"], Some(true.into()));
@@ -258,11 +264,19 @@ pub fn measure_pace(setup: &Setup, read: Read<'_>) -> Pace {
         pace.failover = probe.succession(&pace).map(fitted);
         pace.outage = probe.outage(&pace).map(fitted);
         pace.failover = pace.failover.or(pace.outage);
-        if setup.contract.converges_within.is_some()
-            && let Some(together) = probe.silence(&pace, false)
-        {
-            pace.timers = timers(&together, probe.silence(&pace, true).as_ref());
+        if setup.contract.converges_within.is_some() {
+            pace.timers = probe.timers(&pace);
         }
     }
     pace
+}
+
+/// The periods of the timers of a system, in ascending order.
+pub(super) fn measure_timers(setup: &Setup, read: Read<'_>, pace: &Pace) -> Vec<Span> {
+    let probe = |document| Probe {
+        document,
+        setup,
+        read,
+    };
+    without_faults(setup).map_or(Vec::new(), |document| probe(document).timers(pace))
 }

@@ -1,8 +1,10 @@
 //! Validation of faults: from the keys of a table to a [`FaultSpec`].
 
 use std::ops::Range;
+use std::sync::Arc;
 
 use netsplit::{Span, SpanRange};
+use netsplit_format::alternatives::After;
 use netsplit_format::fault_file::FaultFile;
 use netsplit_format::schema_docs::SchemaDocs;
 use toml::Spanned;
@@ -11,7 +13,7 @@ use super::ScenarioError;
 use super::validator::Validator;
 use crate::faults::target::Target;
 use crate::faults::world_event::WorldEvent;
-use crate::faults::{EventTrigger, Fault, FaultSpec, kinds};
+use crate::faults::{Awaited, EventTrigger, Fault, FaultSpec, Point, kinds};
 
 /// Shortest interval of a flapping fault.
 const LEAST_FLAP: Span = Span::millis(1);
@@ -49,6 +51,11 @@ impl Validator<'_> {
                 .at(place, message)
                 .help("name one, as in after = \"becomes leader\": see `netsplit list MODE`"));
         }
+        self.check_peer(
+            what.groups().into_iter().flatten(),
+            after.as_ref(),
+            place.clone(),
+        )?;
         let lasts = match lasts {
             Some(lasts) if what.is_instant() => {
                 return Err(self
@@ -82,12 +89,33 @@ impl Validator<'_> {
         Ok((kind.key.into(), spec))
     }
 
+    /// Refuses `that_peer` among the targets of a fault or step that waits for no message.
+    pub(super) fn check_peer<'t>(
+        &self,
+        mut targets: impl Iterator<Item = &'t Target>,
+        after: Option<&EventTrigger>,
+        place: Range<usize>,
+    ) -> Result<(), ScenarioError> {
+        let has_peer = after
+            .and_then(EventTrigger::point)
+            .is_some_and(Point::is_message);
+        match has_peer || !targets.any(|target| *target == Target::ThatPeer) {
+            true => Ok(()),
+            false => Err(self
+                .at(
+                    place,
+                    "`that_peer` is the receiver of a message, and this waits for none",
+                )
+                .help("name one, as in after = { sends = \"XACK\" }")),
+        }
+    }
+
     /// Earliest start of a fault or step, and the event behind which it starts.
     pub(super) fn start(
         &self,
         place: Range<usize>,
         at: &Option<Spanned<SpanRange>>,
-        after: &Option<Spanned<String>>,
+        after: &Option<Spanned<After>>,
         delay: &Option<Spanned<SpanRange>>,
     ) -> Result<(Spanned<SpanRange>, Option<EventTrigger>), ScenarioError> {
         match (at, after, delay) {
@@ -99,13 +127,20 @@ impl Validator<'_> {
                 .help("add one: at = \"2s\"")),
             (Some(at), None, None) => Ok((at.clone(), None)),
             (at, Some(after), delay) => {
-                let events = WorldEvent::after(&self.mode.events);
-                let kind = self.find(after.get_ref(), after.span(), "event", &events)?;
+                let awaited = match after.get_ref() {
+                    After::Event(name) => {
+                        let events = WorldEvent::after(&self.mode.events);
+                        Awaited::Event(self.find(name, after.span(), "event", &events)?)
+                    }
+                    After::Point(point) => {
+                        Awaited::Point(Arc::new(self.point(point, after.span())?))
+                    }
+                };
                 let delay = delay.as_ref();
                 let delay = delay.map_or(Span::ZERO.into(), |delay| *delay.get_ref());
                 let from_start = || Spanned::new(place, Span::ZERO.into());
                 let at = at.clone().unwrap_or_else(from_start);
-                Ok((at, Some(EventTrigger { kind, delay })))
+                Ok((at, Some(EventTrigger { awaited, delay })))
             }
         }
     }

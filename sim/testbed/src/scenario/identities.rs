@@ -82,11 +82,11 @@ impl Validator<'_> {
         only: &Spanned<Vec<Spanned<u32>>>,
         spec: &FaultSpec,
     ) -> Result<SortedSet<u32>, ScenarioError> {
-        let Some(every) = spec.every else {
+        if spec.every.is_none() && !spec.counts_points() {
             return Err(self
                 .at(only.span(), "`only` names repetitions, and there are none")
                 .help("add `every`, or leave out `only`"));
-        };
+        }
         if only.get_ref().is_empty() {
             return Err(self
                 .at(only.span(), "no repetition would happen")
@@ -94,7 +94,9 @@ impl Validator<'_> {
         }
         let length = self.within.length;
         let left = (length - spec.at.min).as_nanos().saturating_sub(1);
-        let last = 1 + left / every.min.as_nanos().max(1);
+        let last = spec.every.map_or(u64::from(u16::MAX), |every| {
+            1 + left / every.min.as_nanos().max(1)
+        });
         let mut repetitions = SortedSet::new();
         for written in only.get_ref() {
             let number = *written.get_ref();

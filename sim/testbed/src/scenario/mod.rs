@@ -32,7 +32,7 @@ pub use self::resources::{CALL, Machine};
 use self::validator::Validator;
 pub use self::validator::{scenario_seeds, seed_range};
 pub use self::vocabulary::Vocabulary;
-pub use crate::name::{Class, Name, Operable};
+pub use crate::name::{CYCLE_FAULTS, CYCLE_START, Class, Name, Operable, success_of};
 pub use crate::services::{Service, Services};
 pub use crate::setup::resources::CpuSetup;
 pub use crate::setup::{

@@ -263,6 +263,7 @@ fn facts_of<M: Mode>() -> ModeFacts {
         only_without_power: None,
         loses_data: None,
         hosts_programs: M::EXTRAS.hosts_programs,
+        has_kernel: M::EXTRAS.has_kernel,
     }
 }
 

@@ -60,6 +60,7 @@ impl Validator<'_> {
             );
             return Err(error.help("name one, as in after = \"becomes leader\""));
         }
+        self.check_peer(on.iter(), after.as_ref(), file.action.span())?;
         let name_of = |target: &Target| match target {
             Target::Node(id) => Some(*id),
             _ => None,

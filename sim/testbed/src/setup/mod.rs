@@ -121,6 +121,10 @@ pub struct Setup {
     pub waits_for_setup: bool,
     /// The seed of the machines and the network until [`Order::Vary`](crate::world::director::Order::Vary), if not that of the run.
     pub start_seed: Option<u64>,
+    /// The seed of all draws until its last fault begins, if not that of the run.
+    pub prefix_seed: Option<u64>,
+    /// The classes of its servers.
+    pub(crate) classes: Vec<crate::name::Class>,
     /// How many of its last servers only drive the others. Faults count them among the clients.
     pub drivers: usize,
     /// Whether those run a test suite.
@@ -353,6 +357,30 @@ impl<M: Mode> Scenario<M> {
 }
 
 impl Setup {
+    /// The seed with whose draws the run of a seed begins.
+    pub fn first_seed(&self, seed: u64) -> u64 {
+        self.prefix_seed.unwrap_or(seed)
+    }
+
+    /// The index of its last `[[fault]]`.
+    pub fn last_fault(&self) -> Option<usize> {
+        self.faults.iter().rposition(|spec| !spec.is_step())
+    }
+
+    /// The target that names a node together with those like it: its service, its class, or `all`.
+    pub(crate) fn kind_of(&self, node: NodeId) -> &str {
+        let class = self
+            .classes
+            .iter()
+            .find(|class| class.letter == node.letter());
+        match (self.services.of(node), class) {
+            (Some(service), _) => &service.name,
+            (None, Some(class)) if self.classes.len() > 1 => &class.name,
+            _ if node.is_client() => "clients",
+            _ => "all",
+        }
+    }
+
     /// Operations a second that all clients together should begin in the fault phase; 0 if the load has phases.
     pub fn rate(&self) -> u64 {
         if !self.workload.phases.is_empty() {

@@ -20,6 +20,7 @@ use crate::journal::Observed;
 use crate::load::{GeneratedOp, Replica};
 use crate::random::{Chance, Draw};
 use crate::setup::{Invocation, Setup};
+use crate::world::host::clock::Clock;
 use crate::world::host::lifecycle::{GracefulStops, StoppedProcess};
 use crate::world::host::machine::Machine;
 use crate::world::nemesis::FaultSchedule;
@@ -90,6 +91,8 @@ pub(crate) trait Processes {
     fn history(&self) -> AnyHistory<'_>;
     /// Varies the later draws of all timers.
     fn vary_timers(&mut self, salt: u64);
+    /// Fits the timers of a process to a new speed of its clock.
+    fn retime(&mut self, env: &Environment, slot: usize, former: &Clock);
 
     /// Boots a process with the contents of its disk.
     fn boot(&mut self, env: &mut Environment, slot: usize);
@@ -283,7 +286,8 @@ pub(crate) struct Environment<'a> {
 
 impl<'a> Environment<'a> {
     /// Creates the environment of a run.
-    pub(crate) fn new(setup: &'a Setup, seed: u64) -> Environment<'a> {
+    pub(crate) fn new(setup: &'a Setup, own_seed: u64) -> Environment<'a> {
+        let seed = setup.first_seed(own_seed);
         let kinds = (setup.messages.len(), setup.events.len());
         let (ids, servers) = (setup.nodes(), setup.servers.len());
         let zones: Vec<Option<u16>> = ids.iter().map(|id| setup.zones.of(*id)).collect();
@@ -304,7 +308,7 @@ impl<'a> Environment<'a> {
             streams: Streams::new(setup.network.window, NodeIndex::new(&ids), ids.len()),
             dns: NameService::new(servers, ids.len()),
             clients: ClientDriver::new(seed, setup),
-            schedule: FaultSchedule::new(seed, setup),
+            schedule: FaultSchedule::new(own_seed, setup),
             watch: Watch::of(setup),
             probe: None,
             mistake: None,

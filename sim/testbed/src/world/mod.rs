@@ -26,7 +26,7 @@ mod goals;
 pub(crate) mod guarantees;
 mod host;
 mod lookout;
-mod nemesis;
+pub(crate) mod nemesis;
 mod net;
 mod node_index;
 pub(crate) mod nodes;
@@ -192,6 +192,8 @@ impl<'a, M: Mode> World<'a, M> {
             all.push(node);
         }
         let checks_invariants = !scenario.expect.ignores_invariants || scenario.checks.ready_made;
+        let mut out = Outbox::new();
+        *out.file_events() = (env.watch.is_some() || M::EXTRAS.hosts_programs).then(Vec::new);
         let nodes = Nodes {
             scenario,
             events: Scheduler::new(runtime.nodes(all.len())),
@@ -201,7 +203,7 @@ impl<'a, M: Mode> World<'a, M> {
             found_violations: Vec::new(),
             checked_servers: if checks_invariants { env.servers } else { 0 },
             rewrites: scenario.checks.rewrites.then(Rewrites::new),
-            out: Outbox::new(),
+            out,
             boxes: Boxes::default(),
             inspector: None,
             meter: None,

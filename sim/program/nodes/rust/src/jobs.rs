@@ -1,7 +1,7 @@
 //! An application with a queue of jobs, and its integration tests, which do not expect faults.
 //!
 //! - `api [BUG]`: HTTP at port 80. With `forgets` it hands each job out only once, with `volatile` it keeps nothing on its disk, and with
-//!   `sulks` it answers 500 after a restart
+//!   `sulks` it answers 500 after a restart. With `syncs` it syncs its log. It takes a log that it cannot read for an empty one
 //! - `worker`: takes jobs, and reports each as done after 400 ms
 //! - `check TEST..`: runs these tests, and writes JUnit XML. With `quiet` it writes none
 #![expect(
@@ -81,6 +81,9 @@ fn api(bug: &str) -> io::Result<()> {
             continue;
         };
         writeln!(log, "{request}")?;
+        if bug == "syncs" {
+            log.sync_data()?;
+        }
         let (status, body) = match bug == "sulks" && earlier.is_some() {
             true => (500, String::new()),
             false => queue.answer(request),
@@ -129,6 +132,16 @@ fn require(holds: bool, message: &str) -> Result<(), String> {
     holds.then_some(()).ok_or(message.to_owned())
 }
 
+fn poll(read: &str) -> Result<(), String> {
+    for _ in 0..20 {
+        if get(read)? == "1" {
+            return Ok(());
+        }
+        sleep(POLL);
+    }
+    Err("the job is not done".to_owned())
+}
+
 fn test(name: &str) -> Result<(), String> {
     let now = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
     let job = format!(
@@ -140,13 +153,7 @@ fn test(name: &str) -> Result<(), String> {
     match name {
         "polls" => {
             get(&post)?;
-            for _ in 0..20 {
-                if get(&read)? == "1" {
-                    return Ok(());
-                }
-                sleep(POLL);
-            }
-            Err("the job is not done".to_owned())
+            poll(&read)
         }
         "sleeps" => {
             get(&post)?;

@@ -14,6 +14,7 @@ mod matrix;
 mod misbehaviour;
 mod networks;
 mod operators;
+mod points;
 mod relays;
 mod scenario;
 mod service_names;
@@ -81,6 +82,7 @@ fn main() -> ExitCode {
         service_names::all,
         stopped::all,
         storage::all,
+        points::all,
         suites::all,
         supervision::all,
         sweeps::all,

@@ -14,7 +14,7 @@ const API_CRASHES: &str = "{ at = '1s', every = '900ms', for = '100ms', crash = 
 const WORKER_IS_AWAY: &str = "{ at = '0s', for = '5s', pause = 'worker' }";
 
 /// The application with a bug, a service `checks` with these tests, and `test.toml` with these faults and further lines.
-fn application(bug: &str, tests: &str, faults: &str, more: &str) -> Folder {
+pub(crate) fn application(bug: &str, tests: &str, faults: &str, more: &str) -> Folder {
     let compose = format!(
         "services:
   api: {{ image: ./root, command: /jobs api {bug} }}
@@ -38,7 +38,7 @@ fn application(bug: &str, tests: &str, faults: &str, more: &str) -> Folder {
     folder
 }
 
-fn edit(folder: &Folder, from: &str, to: &str) {
+pub(crate) fn edit(folder: &Folder, from: &str, to: &str) {
     folder.put(
         "compose.yaml",
         &folder.read("compose.yaml").replace(from, to),
@@ -100,10 +100,20 @@ fn test_that_ignores_a_refused_write_or_has_a_time_limit_convicts_nobody() {
     let excuse = |test, fault, why| {
         application("", test, fault, "").expect("replay test.toml --trace", 0, &[why]);
     };
-    excuse("ignores_a_write", "{ at = '0s', for = '200ms', crash = 'api' }", "was not repeated: the job was created twice");
-    let pause = "{ at = '1s', for = '2s', pause = 'api' }";
+    excuse(
+        "ignores_a_write",
+        "{ at = '0s', for = '200ms', crash = 'api' }",
+        "was not repeated: the job was created twice",
+    );
+    let later = "{ at = '1s', for = '2s', pause = 'api' }";
+    excuse("has_time_limit", later, "the system was only late");
+    let pause = "{ at = '0s', for = '2s', pause = 'api' }";
     excuse("has_time_limit", pause, "it tests a time limit");
-    application("", "has_time_limit", pause, "test.counts = 'all'").expect(RUN, 1, &["the API is slow"]);
+    application("", "has_time_limit", pause, "test.counts = 'all'").expect(
+        RUN,
+        1,
+        &["the API is slow"],
+    );
 }
 
 fn user_chooses_which_failures_count() {
@@ -199,6 +209,14 @@ fn suite_is_repeated_and_overlapped_only_as_far_as_it_allows() {
     assert!((0..8).any(overlaps));
 }
 
+fn control_freezes_the_servers_before_the_only_run_of_a_suite() {
+    let texts = [
+        "the suite runs only once",
+        "noticed that the servers were frozen",
+    ];
+    application("", "has_fixed_id", "", "").expect("sweep compose.yaml --seeds 0..1", 0, &texts);
+}
+
 fn suite_can_be_named_or_be_behind_a_profile() {
     let folder = application("", "polls", "", "");
     folder.expect(
@@ -249,6 +267,7 @@ pub(crate) fn all() -> Vec<Trial> {
         suite_that_fails_without_faults_convicts_nobody,
         data_that_an_interrupted_test_has_left_convicts_nobody,
         suite_is_repeated_and_overlapped_only_as_far_as_it_allows,
+        control_freezes_the_servers_before_the_only_run_of_a_suite,
         suite_can_be_named_or_be_behind_a_profile,
         failure_of_a_sweep_shrinks_and_replays,
     ]

@@ -77,7 +77,11 @@ fn faults_begin_after_the_measured_start_and_the_sweep_says_what_it_ran() {
 fn seed_has_one_digest_from_a_copy_and_under_plain_ptrace() {
     let folder = store(&[("recovery", "survives = 'power_loss'\nrecovery")]);
     let lines = folder.expect("sweep store.toml --seeds 0..8 --jobs 1 --json -", 0, &[]);
-    for (seed, start) in [(5, "start_seed = 1"), (6, "start_seed = 2")] {
+    for (seed, start) in [
+        (2, "start_seed = 2"),
+        (5, "prefix_seed = 0"),
+        (7, "start_seed = 3"),
+    ] {
         let scenario = folder.expect(
             &format!("sweep store.toml --print-scenario {seed}"),
             0,

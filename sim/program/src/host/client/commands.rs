@@ -2,6 +2,7 @@
 
 use netsplit::{NodeId, Now, OpId, Outbox, Outcome, Span};
 use netsplit_supervisor::Ending;
+use netsplit_testbed::scenario::success_of;
 use netsplit_testbed::world::director::Order;
 use netsplit_workloads::calls::{Request, Response};
 
@@ -92,6 +93,7 @@ impl Client {
             (Some((op, request)), Some(Ending::Exit(0))) => {
                 if let Request::Command(name, named) = request {
                     run.release(&name, &named);
+                    run.note(success_of(&name), out);
                 }
                 out.respond(op, Outcome::Ok(Response::DONE));
             }

@@ -43,7 +43,7 @@ impl Server {
         };
         if suite.hangs(me, now) {
             self.end_suite(run, None, out);
-        } else if !is_waiting && suite.take_due(me, now) {
+        } else if !is_waiting && suite.take_due(me, now, out.host().steady_since) {
             trace_note(format_args!("runs the test suite"));
             if let Some(storage) = run.storages.get_mut(&me) {
                 storage.is_installed = false;

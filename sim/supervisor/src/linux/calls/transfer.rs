@@ -245,6 +245,9 @@ impl Machine {
             Kind::Device(Device::Random) => Some(self.entropy.bytes(most)),
             Kind::File(open) => {
                 netsplit_raw::go_home();
+                if open.own.is_some() {
+                    self.overlay.0.ledger().admit_read(&open.path)?;
+                }
                 let (mut bytes, offset) = (vec![0; most], manner.offset.unwrap_or(open.position));
                 if object.flags & libc::O_DIRECT != 0 {
                     self.overlay.evict(open, &(offset..offset + most as u64))?;

@@ -19,6 +19,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use nix::errno::Errno;
+use wildmatch::WildMatch;
 
 use self::contents::Update;
 use self::inode::Inode;
@@ -49,6 +50,8 @@ pub(crate) struct Disk {
     names_age: u32,
     pub(crate) is_ext4: bool,
     fault: Option<DiskFault>,
+    /// The faults of some files, each with their pattern.
+    pub(super) file_faults: Vec<(DiskFault, PathBuf)>,
     /// The pages that a full disk still has.
     spare_pages: u64,
     random: Random,
@@ -126,9 +129,33 @@ impl Disk {
         }
     }
 
+    /// Whether a file has a fault, of its own or of the whole disk.
+    fn has_fault(&self, path: &Path, fault: DiskFault) -> bool {
+        let names = |pattern: &Path| {
+            WildMatch::new(&pattern.to_string_lossy()).matches(&path.to_string_lossy())
+        };
+        self.fault == Some(fault)
+            || self
+                .file_faults
+                .iter()
+                .any(|(own, pattern)| *own == fault && names(pattern))
+    }
+
+    /// Refuses a read if a fault wants that.
+    pub(super) fn admit_read(&mut self, path: &Path) -> Result<()> {
+        if !self.has_fault(path, DiskFault::FailingReads) {
+            return Ok(());
+        }
+        self.accesses.push(DiskAccess::Refused(path.to_owned()));
+        fail(Errno::EIO)
+    }
+
     /// How many of these bytes of a file have space, or can get it.
-    pub(super) fn room(&mut self, inode: u64, bytes: &Range<u64>) -> u64 {
-        let (Some(DiskFault::Full), Some(inode)) = (self.fault, self.inodes.get(&inode)) else {
+    pub(super) fn room(&mut self, (path, inode): (&Path, u64), bytes: &Range<u64>) -> u64 {
+        let (true, Some(inode)) = (
+            self.has_fault(path, DiskFault::Full),
+            self.inodes.get(&inode),
+        ) else {
             return bytes.end - bytes.start;
         };
         let pages = pages_of(bytes);
@@ -141,18 +168,19 @@ impl Disk {
 
     /// Counts a write, unless a fault refuses it.
     pub(super) fn admit(&mut self, path: &Path, bytes: u64, needs_space: bool) -> Result<()> {
-        let error = match self.fault {
-            Some(DiskFault::Failing) => Errno::EIO,
-            Some(DiskFault::Full) if needs_space => Errno::ENOSPC,
-            _ => {
-                match self.accesses.last_mut() {
-                    Some(DiskAccess::Write(last, sum)) if last == path => *sum += bytes,
-                    _ => (self.accesses).push(DiskAccess::Write(path.to_owned(), bytes)),
+        let error =
+            match [DiskFault::Failing, DiskFault::Full].map(|fault| self.has_fault(path, fault)) {
+                [true, _] => Errno::EIO,
+                [_, true] if needs_space => Errno::ENOSPC,
+                _ => {
+                    match self.accesses.last_mut() {
+                        Some(DiskAccess::Write(last, sum)) if last == path => *sum += bytes,
+                        _ => (self.accesses).push(DiskAccess::Write(path.to_owned(), bytes)),
+                    }
+                    return Ok(());
                 }
-                return Ok(());
-            }
-        };
-        (self.accesses).push(DiskAccess::RefusedWrite(path.to_owned()));
+            };
+        (self.accesses).push(DiskAccess::Refused(path.to_owned()));
         fail(error)
     }
 

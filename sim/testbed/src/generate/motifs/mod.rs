@@ -13,6 +13,7 @@ mod assorted;
 mod blackout;
 mod clock_jumps;
 mod cut_connections;
+pub(super) mod cycle;
 mod damaged_heir;
 mod dense;
 mod handover;
@@ -22,11 +23,12 @@ mod last_write;
 mod late_links;
 mod lone_restart;
 mod long_absence;
+pub(super) mod long_fault;
 mod lost_backlog;
 mod lost_caches;
 mod noise;
 mod one_way;
-mod operation;
+pub(super) mod operation;
 mod random;
 mod repeated_cuts;
 mod repeated_restarts;
@@ -108,6 +110,8 @@ const THROUGHOUT: &[Motif] = &[
     quiet_end::DEAD_MEMBER,
     last_power_loss::MOTIF,
     impatient_clients::MOTIF,
+    operation::DURING_FAULTS,
+    cycle::MOTIF,
 ];
 
 /// A coupled motif gets at least so many beats.

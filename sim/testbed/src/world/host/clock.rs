@@ -2,6 +2,7 @@
 
 use netsplit::{Now, Span, Time};
 
+use crate::faults::DRIFTS_PPM;
 use crate::random::Stream;
 pub use crate::setup::resources::ClockSetup;
 
@@ -12,6 +13,10 @@ pub const EPOCH: Span = Span::secs(1_000_000_000);
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Clock {
     drift_ppm: i64,
+    /// Its own drift, and what faults add to that.
+    drifts_ppm: (i64, i64),
+    /// The part of its offset that has kept the wall clock from jumping when those faults began.
+    drift_offset_nanos: i64,
     /// Nanoseconds that the clock counts in a million simulated ones.
     rate: Divisor,
     offset_nanos: i64,
@@ -61,6 +66,8 @@ impl Clock {
     fn new(drift_ppm: i64, offset_nanos: i64) -> Clock {
         Clock {
             drift_ppm,
+            drifts_ppm: (drift_ppm, 0),
+            drift_offset_nanos: 0,
             rate: Divisor::new((MILLION as i64 + drift_ppm) as u64),
             offset_nanos,
             base: 0,
@@ -93,6 +100,24 @@ impl Clock {
     #[inline]
     pub fn step(&mut self, nanos: i64) {
         self.offset_nanos = self.offset_nanos.saturating_add(nanos);
+    }
+
+    /// Makes both clocks faster from now on, or slower. When they have their own speed again, the wall clock is right again.
+    pub fn add_drift(&mut self, world: Time, ppm: i64) {
+        let before = self.counted(world);
+        self.drifts_ppm.1 += ppm;
+        let (own, added) = self.drifts_ppm;
+        self.drift_ppm = (own + added).clamp(*DRIFTS_PPM.start(), *DRIFTS_PPM.end());
+        self.rate = Divisor::new((MILLION as i64 + self.drift_ppm) as u64);
+        let jump = before - self.counted(world);
+        self.base += jump;
+        let step = if added == 0 {
+            -self.drift_offset_nanos
+        } else {
+            jump as i64
+        };
+        self.drift_offset_nanos += step;
+        self.step(step);
     }
 
     /// Freezes the wall clock, or releases it. After the release it shows the same time as if it had never been frozen.
@@ -188,6 +213,15 @@ mod tests {
         assert_eq!(at(500, &clock), (100, 500));
         clock.freeze(Time::from_nanos(600), false);
         assert_eq!(at(700, &clock), (700, 700));
+    }
+
+    #[test]
+    fn drift_of_a_fault_leaves_only_the_monotonic_clock_ahead() {
+        let mut clock = drifting(0);
+        clock.add_drift(Time::from_nanos(100), 1_000_000);
+        assert_eq!([at(100, &clock), at(150, &clock)], [(100, 100), (200, 200)]);
+        clock.add_drift(Time::from_nanos(200), -1_000_000);
+        assert_eq!(at(210, &clock), (210, 310));
     }
 
     #[test]

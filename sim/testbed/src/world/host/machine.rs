@@ -3,7 +3,8 @@
 use std::fmt::Display;
 
 use netsplit::{
-    DiskError, FlushId, Host, Incarnation, MachineEvent, NodeId, Span, StreamId, StreamIds, Time,
+    DiskError, FileError, FlushId, Host, Incarnation, MachineEvent, NodeId, Span, StreamId,
+    StreamIds, Time,
 };
 
 use super::clock::Clock;
@@ -25,6 +26,9 @@ pub(crate) struct Machine {
     pub(crate) clock: Clock,
     /// Active disk faults.
     pub(crate) disk_faults: ActiveDiskFaults,
+    /// What fails on some of its files, each with their pattern, and how often its process has got such an error.
+    pub(crate) file_errors: Vec<(FileError, String)>,
+    pub(crate) failed_accesses: u64,
     /// Scheduled end of the running flush; [`Time::NEVER`] while it is stalled.
     pub(crate) flush_ends_at: Time,
     /// Ordinal that keys the duration of the running flush.
@@ -97,6 +101,8 @@ impl Machine {
                 &mut Key::new(seed, Purpose::Clock(slot)).stream(),
             ),
             disk_faults: ActiveDiskFaults::default(),
+            file_errors: Vec::new(),
+            failed_accesses: 0,
             flush_ends_at: Time::NEVER,
             flush_ordinal: 0,
             disk_draws: Key::new(seed, Purpose::Disk(slot)),

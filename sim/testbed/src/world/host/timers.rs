@@ -92,6 +92,24 @@ impl<T: Copy + Eq + Hash> Timers<T> {
         Some((index, due))
     }
 
+    /// Lets the timers wait for the rest of their time on a clock whose speed has changed. Returns the events to queue.
+    pub(crate) fn retime(&mut self, now: Time, [former, clock]: [&Clock; 2]) -> Vec<(usize, Time)> {
+        let mut earlier = Vec::new();
+        for (index, timer) in self.timers.iter_mut().enumerate() {
+            if now < timer.due && timer.due < Time::NEVER {
+                timer.due = clock.after(
+                    now,
+                    former.read(timer.due).mono.since(former.read(now).mono),
+                );
+                if timer.due < timer.queued {
+                    timer.queued = timer.due;
+                    earlier.push((index, timer.due));
+                }
+            }
+        }
+        earlier
+    }
+
     #[inline]
     fn index(&self, timer: T) -> Option<usize> {
         if self.timers.len() <= MAX_SCANNED {

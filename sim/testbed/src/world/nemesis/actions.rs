@@ -2,14 +2,13 @@
 //! is counted. The matches name every action, so the compiler asks these questions of a new one.
 
 use netsplit::plural::counted;
-use netsplit::{SortedSet, Span};
+use netsplit::{FileError, SortedSet, Span};
 
 use super::log_fault::cause_of;
 use crate::faults::FaultAction::{self, *};
 use crate::faults::link_rule::{self, LinkFault};
 use crate::faults::{Category, ClockFault, CrashKind, DiskFault};
 use crate::world::environment::{EnvInput, Environment, Processes};
-use crate::world::net::streams::StreamStall;
 use netsplit_checkers::fault_log::Scope;
 
 /// Reason why a fault is left out that would take one disk too many.
@@ -31,10 +30,10 @@ impl FaultAction {
     pub(super) fn healing(&self) -> Healing {
         match self {
             Down(CrashKind::Stop) => Healing::Kills,
-            Cut(_) | CutOneWay | LinkRule(_) | Clog | StallStreams(_) => Healing::Together,
+            Cut(_) | CutOneWay | LinkRule(_) | Clog | StallStreams(..) => Healing::Together,
             Down(_) | CrashTrigger(_) => Healing::Together,
-            ResetStreams | DropQueue(..) | Tell | Invoke(_) => Healing::Together,
-            SlowCpu(_) | Disk(_) | Clock(_) | DnsRemove | Dns(_) => Healing::Ends,
+            ResetStreams(_) | LoseReply(_) | DropQueue(..) | Tell | Invoke(_) => Healing::Together,
+            SlowCpu(_) | Disk(_) | Files(..) | Clock(_) | DnsRemove | Dns(_) => Healing::Ends,
             Abandon(_) => Healing::Ends,
             Pause => Healing::EndsLast,
         }
@@ -48,6 +47,7 @@ fn clog_rules(targets: &[usize]) -> [link_rule::LinkRule; 2] {
         from,
         to,
         kind: None,
+        port: None,
         effect: LinkFault::Clog,
     };
     [clog(slots(), None), clog(None, slots())]
@@ -65,8 +65,10 @@ impl Environment<'_> {
         groups: &mut [Vec<usize>],
     ) -> Result<(), &'static str> {
         let (fits, why) = match action {
-            ResetStreams | StallStreams(_) => (
-                self.has_stream_between(&groups[0], &groups[1]),
+            ResetStreams(which) | LoseReply(which) | StallStreams(_, which) => (
+                !self
+                    .streams_between(&groups[0], &groups[1], which.port)
+                    .is_empty(),
                 "no stream was open between its targets",
             ),
             DropQueue(queue, _) => {
@@ -93,7 +95,7 @@ impl Environment<'_> {
                 (self.may_lose_disks(&groups[0]), BEYOND_FAULT_MODEL)
             }
             Cut(_) | CutOneWay | LinkRule(_) | Clog | Down(_) | CrashTrigger(_) => return Ok(()),
-            Pause | SlowCpu(_) | Disk(_) | Clock(_) | Dns(_) | Tell => return Ok(()),
+            Pause | SlowCpu(_) | Disk(_) | Files(..) | Clock(_) | Dns(_) | Tell => return Ok(()),
             Abandon(_) => return Ok(()),
         };
         fits.then_some(()).ok_or(why)
@@ -127,10 +129,17 @@ impl Environment<'_> {
         match this.action {
             LinkRule(_) => Some(self.network.has_applied((fault, part)).into()),
             Disk(_) => Some(groups[0].iter().map(accesses).sum()),
+            Files(..) => Some(
+                groups[0]
+                    .iter()
+                    .map(|slot| self.machines[*slot].failed_accesses)
+                    .sum(),
+            ),
             Abandon(_) => Some(self.log.abandoned.len() as u64),
             Dns(_) => Some(self.dns.lookups(&groups[0])),
             DnsRemove => Some(self.dns.lookups(&Vec::from_iter(0..self.ids.len()))),
-            Cut(_) | CutOneWay | Clog | StallStreams(_) | ResetStreams | Down(_) => None,
+            Cut(_) | CutOneWay | Clog | StallStreams(..) | ResetStreams(_) | LoseReply(_)
+            | Down(_) => None,
             CrashTrigger(_) | Pause | SlowCpu(_) | Clock(_) | DropQueue(..) | Tell | Invoke(_) => {
                 None
             }
@@ -143,14 +152,15 @@ impl Environment<'_> {
         let between = || self.links(&[(groups[0].clone(), groups[1].clone())]);
         let scopes: SortedSet<Scope> = match action {
             Cut(pairs) => self.links(&pairs(groups)),
-            CutOneWay | ResetStreams | StallStreams(_) => between(),
+            CutOneWay | ResetStreams(_) | LoseReply(_) | StallStreams(..) => between(),
             LinkRule(links) => match links.named {
                 [false, false] => SortedSet::from_iter([Scope::All]),
                 [true, true] => between(),
                 [true, false] | [false, true] => with_all(),
             },
             Clog => with_all(),
-            Pause | SlowCpu(_) | Disk(_) | Clock(_) | DropQueue(..) | DnsRemove | Dns(_) | Tell => {
+            Pause | SlowCpu(_) | Disk(_) | Files(..) | Clock(_) | DropQueue(..) | DnsRemove
+            | Dns(_) | Tell => {
                 let node = |slot: &usize| Scope::Node(self.ids[*slot]);
                 groups.iter().flatten().map(node).collect()
             }
@@ -219,19 +229,16 @@ impl Environment<'_> {
             SlowCpu(factor) if begin => self.slow_cpus(part, targets, factor),
             SlowCpu(_) | Tell => {}
             Disk(fault) => each.for_each(|slot| self.set_disk_fault(nodes, slot, fault, begin)),
-            Clock(fault) => self.set_clock_fault(targets, fault, begin),
-            ResetStreams => {
-                let draw = self.schedule.faults[part.0].draws.next_draw();
-                self.reset_streams(nodes, &groups[0], &groups[1], draw);
+            Files(error, files) => {
+                each.for_each(|slot| self.set_file_error(slot, (error, files.clone()), begin))
             }
-            StallStreams(directions) => {
-                let stall = begin.then(|| StreamStall {
-                    from: groups[0].clone(),
-                    to: groups[1].clone(),
-                    directions,
-                });
-                self.stall_streams(nodes, part, stall);
+            Clock(fault) => self.set_clock_fault(nodes, targets, fault, begin),
+            ResetStreams(which) => self.reset_streams(nodes, part.0, groups, which),
+            LoseReply(which) => self.lose_reply(part.0, groups, which),
+            StallStreams(directions, which) if begin => {
+                self.stall(nodes, part, groups, (directions, which))
             }
+            StallStreams(..) => self.stall_streams(nodes, part, None),
             Abandon(_) => self.schedule.abandoning.toggle(part, begin),
             DnsRemove => self.dns.set_removed(targets, begin),
             Dns(fault) if begin => self.dns.begin(part, targets, fault),
@@ -262,14 +269,35 @@ impl Environment<'_> {
         }
     }
 
-    /// Steps or freezes wall clocks, or undoes that.
-    fn set_clock_fault(&mut self, targets: &[usize], fault: ClockFault, begin: bool) {
+    fn set_file_error(&mut self, slot: usize, error: (FileError, String), begin: bool) {
+        let errors = &mut self.machines[slot].file_errors;
+        if begin {
+            errors.push(error);
+        } else if let Some(place) = errors.iter().position(|other| *other == error) {
+            errors.remove(place);
+        }
+    }
+
+    /// Steps or freezes clocks, or changes their speed, or undoes that.
+    fn set_clock_fault(
+        &mut self,
+        nodes: &mut dyn Processes,
+        targets: &[usize],
+        fault: ClockFault,
+        begin: bool,
+    ) {
         self.log_clocks();
         for slot in targets {
             let clock = &mut self.machines[*slot].clock;
             match fault {
                 ClockFault::Freeze => clock.freeze(self.now, begin),
                 ClockFault::Step(nanos) => clock.step(if begin { nanos } else { -nanos }),
+                ClockFault::Drift(ppm) => {
+                    let former = *clock;
+                    clock.add_drift(self.now, if begin { ppm } else { -ppm });
+                    self.log.drift_ppm = self.log.drift_ppm.max(ppm.unsigned_abs() as u32);
+                    nodes.retime(self, *slot, &former);
+                }
             }
         }
         self.log_clocks();

@@ -92,7 +92,15 @@ impl ScheduledFault {
         Some(if first.is_late {
             "the fault phase ended before the repetitions of `only` were due"
         } else if first.after.is_some() && !missed.clone().any(|fault| fault.is_triggered) {
-            "its event did not occur"
+            let has_point = first
+                .after
+                .as_ref()
+                .is_some_and(|after| after.point().is_some());
+            if has_point {
+                "no server reached its point"
+            } else {
+                "its event did not occur"
+            }
         } else if obstacle.is_none() && (first.after.is_some() || first.due > ended) {
             "the fault phase ended before it was due"
         } else if obstacle.is_none() {

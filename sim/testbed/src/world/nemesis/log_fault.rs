@@ -12,7 +12,7 @@ pub(super) fn cause_of(action: &FaultAction) -> Cause {
     match action {
         FaultAction::Pause => Cause::Paused,
         FaultAction::Clock(_) => Cause::Clock,
-        FaultAction::Disk(_) => Cause::Disk,
+        FaultAction::Disk(_) | FaultAction::Files(..) => Cause::Disk,
         _ => Cause::Other,
     }
 }
@@ -127,7 +127,7 @@ impl Environment<'_> {
         let skews = self.machines.iter().map(|it| it.clock.is_off(self.now));
         let largest = skews.max().unwrap_or_default();
         self.log.clocks_measured(self.now, largest);
-        self.log.drift_ppm = self.setup.clock.drift_ppm;
+        self.log.drift_ppm = self.log.drift_ppm.max(self.setup.clock.drift_ppm);
         let servers = self.machines[..self.servers].iter();
         let readings = servers.map(|it| it.clock.read(self.now).wall);
         if let Some((first, last)) = readings.clone().min().zip(readings.max()) {

@@ -9,28 +9,32 @@
 
 pub(super) mod abandonment;
 mod actions;
+mod connections;
 mod count;
 mod crash_points;
 pub mod director;
 mod effects;
 mod log_fault;
 pub(super) mod log_terms;
+pub(crate) mod message_kinds;
 mod operations;
+pub(super) mod points;
 mod record;
 pub mod recovery;
 mod shared_disks;
 mod starts;
 pub(super) mod watch;
 
+use netsplit::hash::mix;
 use netsplit::sorted::SharedSort;
-use netsplit::{SortedMap, Span, SpanRange, Time};
+use netsplit::{SortedMap, Span, SpanRange, StreamId, Time};
 
 pub use self::count::{FaultCount, StruckRepetition};
 use self::record::node_names;
 pub use self::record::{FaultPart, FaultRecord};
 use crate::faults::target::{Candidates, Few, Target};
-use crate::faults::{Category, EventTrigger, Fault, FaultAction, FaultSpec};
-use crate::journal::Observed;
+use crate::faults::{Awaited, Category, EventTrigger, Fault, FaultAction, FaultSpec};
+use crate::journal::{Observed, Reached};
 use crate::random::Stream;
 use crate::setup::Setup;
 use crate::world::digest_tag;
@@ -72,6 +76,10 @@ pub(crate) struct FaultSchedule {
     /// Slots of the jobs that have completed.
     completed: Vec<usize>,
     pub(crate) abandoning: abandonment::Abandoning,
+    /// The seed of the run, while it has the draws of another.
+    own_seed: Option<u64>,
+    /// See [`netsplit::Host::steady_since`]. Only a test suite needs it.
+    pub(crate) steady_since: Option<Time>,
 }
 
 /// Scheduled fault.
@@ -93,6 +101,12 @@ pub(crate) struct ScheduledFault {
     after: Option<EventTrigger>,
     /// Slot of the node at which its event happened.
     that_node: Option<usize>,
+    /// Its point as that node has reached it, with the stream of the message.
+    reached: Option<(Reached, Option<StreamId>)>,
+    /// How often its point is still to be reached before it counts.
+    passes: u32,
+    /// Whether it waits for its point beside the other faults of its specification.
+    waits_beside_others: bool,
     /// Whether its event ever happened.
     is_triggered: bool,
     /// Why it could not begin at its last attempt, unless it began; none before the first.
@@ -124,8 +138,15 @@ impl ScheduledFault {
             is_ended: false,
             at: start.at,
             due: start.at,
-            after: spec.after,
+            after: spec.after.clone(),
             that_node: None,
+            reached: None,
+            passes: if spec.counts_points() {
+                start.repetition - 1
+            } else {
+                0
+            },
+            waits_beside_others: spec.counts_points(),
             is_triggered: false,
             obstacle: None,
             kind: spec.kind.clone(),
@@ -162,8 +183,8 @@ pub(crate) struct ScheduledPart {
 
 impl FaultSchedule {
     /// Schedules the faults of a scenario.
-    pub(crate) fn new(seed: u64, setup: &Setup) -> FaultSchedule {
-        let mut faults = Vec::new();
+    pub(crate) fn new(own_seed: u64, setup: &Setup) -> FaultSchedule {
+        let (seed, mut faults) = (setup.first_seed(own_seed), Vec::new());
         for (number, spec) in setup.faults.iter().enumerate() {
             let (starts, end) = (starts::of(seed, setup, number), Time::ZERO + setup.length);
             let scheduled = |start| ScheduledFault::new(number, spec, start, end);
@@ -182,6 +203,8 @@ impl FaultSchedule {
             triggers: Vec::new(),
             completed: Vec::new(),
             abandoning: abandonment::Abandoning::default(),
+            own_seed: setup.prefix_seed.map(|_| own_seed),
+            steady_since: None,
         }
     }
 
@@ -195,7 +218,7 @@ impl FaultSchedule {
 
     /// Ends the fault phase: no fault begins or ends any more, and the records of active faults end now.
     pub(crate) fn end_phase(&mut self, now: Time) {
-        (self.over, self.ended) = (true, now);
+        (self.over, self.ended, self.steady_since) = (true, now, None);
         for record in &mut self.records {
             let begun = |part: &FaultPart| part.from < now || part.from == Time::NEVER;
             record.parts.retain(begun);
@@ -229,8 +252,8 @@ impl FaultSchedule {
 
     /// Whether a fault waits for an event of this kind.
     fn awaits(&self, kind: usize) -> bool {
-        let mut awaited = self.triggers.iter().flat_map(|it| self.faults[*it].after);
-        awaited.any(|after| after.kind == kind)
+        let mut awaited = self.triggers.iter().flat_map(|it| &self.faults[*it].after);
+        awaited.any(|after| after.awaited == Awaited::Event(kind))
     }
 
     /// Steps that wait for a free client.
@@ -249,7 +272,7 @@ impl FaultSchedule {
     /// skipped.
     fn is_skipped(&self, fault: usize) -> bool {
         let waiting = self.waiting.get(&self.faults[fault].spec);
-        waiting.is_some_and(|waiting| *waiting != fault)
+        waiting.is_some_and(|waiting| *waiting != fault) && !self.faults[fault].waits_beside_others
     }
 }
 
@@ -310,6 +333,10 @@ impl Environment<'_> {
         let spec = self.schedule.faults[fault].spec;
         self.schedule.waiting.remove(&spec);
         self.count_events_before_faults();
+        let ends_prefix = |_: &mut u64| self.setup.last_fault() == Some(spec);
+        if let Some(own) = self.schedule.own_seed.take_if(ends_prefix) {
+            self.vary(nodes, mix(own));
+        }
         let (this, now) = (&mut self.schedule.faults[fault], self.now);
         let behavior = this.kind.behavior();
         let times = behavior.parts(groups, now, this.duration, &mut this.draws);
@@ -358,22 +385,29 @@ impl Environment<'_> {
     /// Schedules the faults that waited for an event of this kind.
     #[cold]
     pub(crate) fn event_happened(&mut self, nodes: &mut dyn Processes, slot: usize, kind: usize) {
-        let schedule = &mut self.schedule;
-        if !schedule.awaits(kind) {
+        if !self.schedule.awaits(kind) {
             return;
         }
-        for fault in std::mem::take(&mut schedule.triggers) {
-            let this = &mut schedule.faults[fault];
-            match this.after.filter(|after| after.kind == kind) {
-                None => schedule.triggers.push(fault),
-                Some(after) => {
-                    (this.that_node, this.is_triggered) = (Some(slot), !schedule.over);
-                    let delay = this.draws.next_draw().within(after.delay);
-                    this.due = self.now + delay;
-                    nodes.schedule(this.due, EnvEvent::Fault(fault));
+        for fault in std::mem::take(&mut self.schedule.triggers) {
+            match &self.schedule.faults[fault].after {
+                Some(after) if after.awaited == Awaited::Event(kind) => {
+                    self.trigger(nodes, fault, slot)
                 }
+                _ => self.schedule.triggers.push(fault),
             }
         }
+    }
+
+    /// Schedules a fault whose event or point has come at a node.
+    fn trigger(&mut self, nodes: &mut dyn Processes, fault: usize, slot: usize) {
+        let this = &mut self.schedule.faults[fault];
+        (this.that_node, this.is_triggered) = (Some(slot), !self.schedule.over);
+        let delay = this
+            .after
+            .as_ref()
+            .map_or(Span::ZERO.into(), |after| after.delay);
+        this.due = self.now + this.draws.next_draw().within(delay);
+        nodes.schedule(this.due, EnvEvent::Fault(fault));
     }
 
     /// Binds the targets of a fault. Returns none if a name matches no node now, or if the fault would exceed the fault
@@ -392,7 +426,9 @@ impl Environment<'_> {
         let up: Few<bool> = (self.machines[..self.servers].iter())
             .map(|machine| machine.up)
             .collect();
+        let reached = self.schedule.faults[fault].reached.as_ref();
         let candidates = Candidates {
+            that_peer: reached.and_then(|(reached, _)| self.node_index.find(reached.peer?)),
             servers: &roles,
             clients: &self.ids[servers..],
             up: &up,
@@ -416,7 +452,11 @@ impl Environment<'_> {
         let part = |part: &ScheduledPart| self.part_record(&part.groups, part.from, part.until);
         let parts: Vec<FaultPart> = this.parts.iter().map(part).collect();
         let flapping = this.flap.map_or("", |_| ", flapping");
-        let text = this.kind.describe(&node_names(&parts)) + flapping;
+        let names = node_names(&parts);
+        let text = this
+            .sentence(&names)
+            .unwrap_or_else(|| this.kind.describe(&names))
+            + flapping;
         self.add_record(fault, text, parts);
     }
 
@@ -482,6 +522,10 @@ impl Environment<'_> {
         if category == Category::Instant {
             self.schedule.faults[fault].affected = true;
             self.schedule.faults[fault].parts[part].on = false;
+        }
+        if self.setup.has_suite {
+            let mut parts = self.schedule.faults.iter().flat_map(|fault| &fault.parts);
+            self.schedule.steady_since = parts.any(|part| part.on).then_some(self.now);
         }
     }
 }

@@ -39,7 +39,7 @@ impl Environment<'_> {
         let this = &self.schedule.faults[fault];
         let is_power_loss = match this.action {
             FaultAction::Down(CrashKind::PowerLoss) => true,
-            FaultAction::Disk(_) => false,
+            FaultAction::Disk(_) | FaultAction::Files(..) => false,
             _ => return,
         };
         let (targets, mut added) = (&this.parts[part].groups[0], Vec::new());

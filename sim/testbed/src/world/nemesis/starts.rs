@@ -23,9 +23,25 @@ pub(super) fn of(seed: u64, setup: &Setup, index: usize) -> Vec<Start> {
     let number = identity.map_or(index, |it| it.number);
     let only = identity.and_then(|it| it.only.as_ref());
     let end = Time::ZERO + setup.length;
+    let draws_of =
+        |time: usize| Key::new(seed, Purpose::Fault((number << 16 | time) as u32)).stream();
+    if let Some(only) = only.filter(|_| spec.counts_points()) {
+        // All begin to count at once, and each has the draws that it would have alone.
+        let at = Time::ZERO + draws_of(0).next_draw().within(spec.at);
+        let start = |repetition: &u32| {
+            let mut draws = draws_of(*repetition as usize - 1);
+            draws.next_draw();
+            Start {
+                repetition: *repetition,
+                at,
+                draws,
+            }
+        };
+        return only.iter().map(start).collect();
+    }
     let (mut starts, mut at) = (Vec::new(), Time::ZERO);
     for time in 0_usize.. {
-        let mut draws = Key::new(seed, Purpose::Fault((number << 16 | time) as u32)).stream();
+        let mut draws = draws_of(time);
         let wait = if time == 0 { Some(spec.at) } else { spec.every };
         let Some(wait) = wait else { break };
         at += draws.next_draw().within(wait);

@@ -1,8 +1,12 @@
 //! Detection of [`WorldEvent`]s. Only a run in which a fault waits for one keeps this state.
 
-use netsplit::SortedMap;
+use netsplit::{SortedMap, StreamId};
 
+use super::points::Points;
+use crate::faults::Awaited;
 use crate::faults::world_event::WorldEvent;
+use crate::journal;
+use crate::random::Draw;
 use crate::setup::Setup;
 use crate::world::environment::{Environment, Processes};
 
@@ -61,26 +65,46 @@ pub(crate) struct Watch {
     traffic: (u64, u64),
     /// The last role of each server.
     roles: Vec<Option<usize>>,
+    /// None if the run looks for no point.
+    pub(super) points: Option<Points>,
+    /// The streams that are reset in place of their next reply.
+    pub(super) lost_replies: Vec<(StreamId, Draw)>,
 }
 
 impl Watch {
     /// The watch of a run, if its scenario needs one.
     pub(crate) fn of(setup: &Setup) -> Option<Box<Watch>> {
         let mut is_wanted = [false; WorldEvent::NAMES.len()];
-        let kinds = setup.faults.iter().filter_map(|it| it.after);
-        for place in kinds.filter_map(|it| it.kind.checked_sub(setup.events.len())) {
-            is_wanted[place] = true;
+        let is_observed = journal::wants_points();
+        let mut has_points = is_observed;
+        for after in setup.faults.iter().filter_map(|spec| spec.after.as_ref()) {
+            match after.awaited {
+                Awaited::Event(kind) if kind < setup.events.len() => {}
+                Awaited::Event(kind) => is_wanted[kind - setup.events.len()] = true,
+                Awaited::Point(_) => has_points = true,
+            }
         }
-        is_wanted.contains(&true).then(|| {
-            Box::new(Watch {
+        (has_points || is_wanted.contains(&true))
+            .then(|| Watch {
                 is_wanted,
-                sent: Rarity::default(),
-                arrived: Rarity::default(),
-                synced: Rarity::default(),
-                traffic: (0, 0),
-                roles: vec![None; setup.servers.len()],
+                points: has_points.then(|| Points::new(is_observed)),
+                ..Watch::idle(setup)
             })
-        })
+            .map(Box::new)
+    }
+
+    /// A watch for nothing but what a fault tells it.
+    pub(super) fn idle(setup: &Setup) -> Watch {
+        Watch {
+            is_wanted: [false; _],
+            sent: Rarity::default(),
+            arrived: Rarity::default(),
+            synced: Rarity::default(),
+            traffic: (0, 0),
+            roles: vec![None; setup.servers.len()],
+            points: None,
+            lost_replies: Vec::new(),
+        }
     }
 }
 

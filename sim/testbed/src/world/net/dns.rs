@@ -132,6 +132,7 @@ impl Environment<'_> {
             .iter()
             .filter(|it| it.kind == DnsFault::Stale);
         host.known_moves = stale.find(|it| it.on.contains(&slot)).map(|it| it.moves);
+        host.steady_since = self.schedule.steady_since;
         host
     }
 

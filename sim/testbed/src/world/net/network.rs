@@ -16,7 +16,7 @@ use std::cell::Cell;
 use netsplit::{Span, Time};
 
 pub use crate::faults::link_rule::{
-    LATE_FACTOR, LinkFault, LinkRule, PacketFaults, REORDER_FACTOR,
+    LATE_FACTOR, LinkFault, LinkRule, Packet, PacketFaults, REORDER_FACTOR,
 };
 use crate::random::{Chance, Draw};
 use crate::setup::latency::Latency;
@@ -158,24 +158,32 @@ impl Network {
 
     /// Determines the delivery of a message that is sent now; the caller schedules the arrival.
     #[inline]
-    pub fn send(&mut self, now: Time, from: usize, to: usize, kind: usize, bytes: u64) -> Delivery {
+    pub fn send(
+        &mut self,
+        now: Time,
+        from: usize,
+        to: usize,
+        packet: impl Into<Packet>,
+        bytes: u64,
+    ) -> Delivery {
+        let packet = packet.into();
         if self.is_loopback(from, to) {
             return Delivery::Arrives(now + loopback::LATENCY, None);
         }
         let index = self.links.index(from, to);
-        let draw = self.links.draw(index, kind);
+        let draw = self.links.draw(index, packet.kind);
         if self.is_cut(from, to) {
             return Delivery::Cut;
         }
         let (mut packet_faults, mut slow, mut is_for_one_kind) = (self.packet_faults, 1, false);
         if !self.rules.is_empty() {
-            for rule in self.rules_for(from, to, kind, |_| true) {
+            for rule in self.rules_for(from, to, packet, |_| true) {
                 match rule.effect {
                     LinkFault::Drop => return Delivery::Lost,
                     LinkFault::Clog => return Delivery::Clogged,
                     LinkFault::Slow(factor) => {
                         slow = factor.max(slow);
-                        is_for_one_kind |= rule.kind.is_some();
+                        is_for_one_kind |= rule.is_narrow();
                     }
                     LinkFault::PacketFaults(other) => packet_faults = packet_faults.and(other),
                 }
@@ -277,12 +285,12 @@ impl Network {
         &self,
         from: usize,
         to: usize,
-        kind: usize,
+        packet: Packet,
         matters: impl Fn(LinkFault) -> bool,
     ) -> impl Iterator<Item = &LinkRule> {
         let healed = self.is_healed(from, to);
         let applies = move |active: &&ActiveRule| {
-            !healed && active.rule.is_for(from, to, kind) && matters(active.rule.effect)
+            !healed && active.rule.is_for(from, to, packet) && matters(active.rule.effect)
         };
         self.rules.iter().filter(applies).map(|active| {
             active.applied.set(true);
@@ -301,7 +309,7 @@ impl Network {
     /// Whether a link holds messages of this kind back.
     #[inline]
     pub fn is_clogged(&self, from: usize, to: usize, kind: usize) -> bool {
-        self.rules_for(from, to, kind, |it| it == LinkFault::Clog)
+        self.rules_for(from, to, kind.into(), |it| it == LinkFault::Clog)
             .next()
             .is_some()
     }
@@ -350,7 +358,7 @@ impl Network {
         // A slowdown of one kind of message has not held up its link.
         for rule in ended
             .iter()
-            .filter(|it| it.effect.delays() && it.kind.is_none())
+            .filter(|it| it.effect.delays() && !it.is_narrow())
         {
             self.allow_overtaking(now, &|from, to| rule.covers(from, to));
         }

@@ -21,6 +21,7 @@ use netsplit::{CloseReason, NodeId, StreamId, Time};
 pub(crate) use self::stream::FirstSegment;
 use self::stream::{Direction, QueuedSegment, Segment, Stream, Transport};
 pub use self::stream::{INITIAL_RTO, MAX_RTO, MIN_RTO, StreamStall};
+use super::network::Packet;
 use super::stream_table::StreamTable;
 use crate::journal::{Fate, Observed};
 use crate::random::Draw;
@@ -45,6 +46,11 @@ impl Streams {
             stalls: Vec::new(),
         }
     }
+
+    /// The port to which a stream was opened; 0 if it has none, or is over.
+    pub(crate) fn port(&self, id: StreamId) -> u16 {
+        self.all.get(id).map_or(0, |stream| stream.port)
+    }
 }
 
 /// Stream that an end still knows of, with the index of that end.
@@ -68,10 +74,17 @@ fn window_exceeded(node: NodeId, id: StreamId, bytes: u32, credit: u32) -> ! {
 
 impl Environment<'_> {
     /// Opens a stream for a process.
-    pub(crate) fn open_stream(&mut self, nodes: &mut dyn Processes, slot: usize, id: StreamId) {
+    pub(crate) fn open_stream(
+        &mut self,
+        nodes: &mut dyn Processes,
+        slot: usize,
+        id: StreamId,
+        port: u16,
+    ) {
         self.debug(slot, format_args!("opens {id} to {}", id.to));
         let stream = Stream {
             ends: [slot, self.node_index.slot(id.to)],
+            port,
             open: [true, false],
             accepted: false,
             directions: [Direction::new(INITIAL_RTO), Direction::new(MIN_RTO)],
@@ -266,10 +279,11 @@ impl Environment<'_> {
             return None;
         }
         self.stats.delivered += 1;
+        let (kind, port) = (message.kind as usize, stream.port);
         if self.setup.contract.notices_damage
             && let Some(bits) = self
                 .network
-                .damages_segment(from, to, message.kind as usize)
+                .damages_segment(from, to, Packet { kind, port })
         {
             message = nodes.damage(message, bits);
         }

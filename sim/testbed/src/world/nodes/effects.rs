@@ -18,7 +18,7 @@ use crate::world::current_step;
 use crate::world::digest_tag;
 use crate::world::environment::{EnvEvent, Environment, Processes, Traffic};
 use crate::world::net::clog::HeldMessage;
-use crate::world::net::network::Delivery;
+use crate::world::net::network::{Delivery, Packet};
 use crate::world::scheduler::Event;
 
 /// Most failed writes that are reported in a row. No time passes between them, so a retry cannot succeed.
@@ -68,7 +68,7 @@ impl<M: Mode> Nodes<'_, M> {
     #[inline(never)]
     fn execute_outbox(&mut self, env: &mut Environment, slot: usize) -> Result<(), DiskError> {
         let mut effects = std::mem::take(self.out.effects_mut());
-        let mut failed = None;
+        let (mut failed, watches_disk) = (None, !M::EXTRAS.has_kernel && env.watches_points());
         let mut left = effects.drain(..);
         while env.machines[slot].up
             && failed.is_none()
@@ -76,6 +76,9 @@ impl<M: Mode> Nodes<'_, M> {
         {
             if env.traced {
                 self.before_probed_effect(env, slot, &effect);
+            }
+            if watches_disk {
+                self.watch_disk(env, slot, &effect);
             }
             failed = self.execute_effect(env, slot, effect).err();
         }
@@ -225,7 +228,9 @@ impl<M: Mode> Nodes<'_, M> {
                     M::STREAMS,
                     "a process opens a stream, but `Mode::STREAMS` is false"
                 );
-                env.open_stream(self, slot, stream);
+                let port = self.out.ports().iter().find(|(own, _)| *own == stream);
+                let port = port.map_or(0, |(_, port)| *port);
+                env.open_stream(self, slot, stream, port);
             }
             OutwardEffect::Push(stream, message) => self.push(env, slot, stream, message),
             OutwardEffect::Close(stream) => env.close_stream(self, slot, stream),
@@ -261,7 +266,7 @@ impl<M: Mode> Nodes<'_, M> {
     #[inline(always)]
     fn send(&mut self, env: &mut Environment, slot: usize, to: NodeId, message: M::Message) {
         if env.watch.is_some() {
-            self.watch_send(env, slot, to, &message);
+            self.watch_send(env, slot, (to, None), &message);
         }
         let (kind, bytes) = (message.kind(), message.size());
         if let Some(sent_at) = self.begin_send(env, slot, kind, bytes) {
@@ -277,7 +282,12 @@ impl<M: Mode> Nodes<'_, M> {
     #[inline]
     fn push(&mut self, env: &mut Environment, slot: usize, stream: StreamId, message: M::Message) {
         if env.watch.is_some() {
-            self.watch_send(env, slot, stream.other(env.ids[slot]), &message);
+            self.watch_send(
+                env,
+                slot,
+                (stream.other(env.ids[slot]), Some(stream)),
+                &message,
+            );
         }
         let id = env.journal.last_message.advance();
         let message = AnyMessage::new(id, message, &mut self.boxes);
@@ -321,9 +331,14 @@ impl<M: Mode> Nodes<'_, M> {
         (kind, bytes): (usize, usize),
         message: M::Message,
     ) {
-        let delivery = env
-            .network
-            .send(sent_at, sender, receiver, kind, bytes as u64);
+        let port = (M::EXTRAS.payload)(&message).map_or(0, |(_, port)| port);
+        let delivery = env.network.send(
+            sent_at,
+            sender,
+            receiver,
+            Packet { kind, port },
+            bytes as u64,
+        );
         match delivery {
             // The common case: it copies the message less often than `execute_delivery` does.
             Delivery::Arrives(at, None) if !env.traced => {

@@ -32,6 +32,7 @@ use crate::setup::Scenario;
 use crate::world::current_step;
 use crate::world::digest_tag;
 use crate::world::environment::{EnvEvent, EnvInput, Environment, Gauges, Processes};
+use crate::world::host::clock::Clock;
 use crate::world::host::cpu::{PausedInput, order_after_pause};
 use crate::world::net::streams::FirstSegment;
 use crate::world::scheduler::{Event, ExternalSimulator, Scheduler};
@@ -88,6 +89,9 @@ impl<M: Mode> Nodes<'_, M> {
     fn prepare_step(&mut self, env: &mut Environment, slot: usize) -> Now {
         if M::EXTRAS.hosts_programs {
             *self.out.host() = env.host(slot);
+            self.out
+                .file_errors()
+                .clone_from(&env.machines[slot].file_errors);
             env.list_undelivered(slot, self.out.undelivered());
         }
         let machine = &env.machines[slot];
@@ -235,6 +239,13 @@ impl<M: Mode> Processes for Nodes<'_, M> {
 
     fn vary_timers(&mut self, salt: u64) {
         self.all.iter_mut().for_each(|it| it.timers.vary(salt));
+    }
+
+    fn retime(&mut self, env: &Environment, slot: usize, former: &Clock) {
+        let clocks = [former, &env.machines[slot].clock];
+        for (index, due) in self.all[slot].timers.retime(env.now, clocks) {
+            self.schedule_timer(env, slot, index, due);
+        }
     }
 
     fn boot(&mut self, env: &mut Environment, slot: usize) {

@@ -2,12 +2,21 @@
 
 use netsplit::Time;
 
-use super::{Blocked, Chance, HEADERS, LinkFault, Network, PacketFaults, reorder_delay};
+use super::{Blocked, Chance, HEADERS, LinkFault, Network, Packet, PacketFaults, reorder_delay};
 
 /// Far more often than on a real link, where the checksum misses one corrupt segment in 65,536.
 const UNNOTICED_ONE_IN: u64 = 8;
 
+/// The kind of the message in a segment, if it has one, and the port of its stream.
+type SegmentKind = (Option<usize>, u16);
+
 impl Network {
+    #[inline]
+    fn packet(&self, (kind, port): SegmentKind) -> Packet {
+        let kind = kind.unwrap_or(self.control);
+        Packet { kind, port }
+    }
+
     /// Determines the arrival of a stream's segment that is sent now, if no random loss occurs.
     ///
     /// # Errors
@@ -18,21 +27,21 @@ impl Network {
         now: Time,
         from: usize,
         to: usize,
-        kind: Option<usize>,
+        segment: SegmentKind,
         bytes: u64,
     ) -> Result<Time, Blocked> {
         if self.is_loopback(from, to) {
             return Ok(now + super::loopback::LATENCY);
         }
-        let kind = kind.unwrap_or(self.control);
+        let packet = self.packet(segment);
         let index = self.links.index(from, to);
-        let draw = self.links.draw(index, kind);
+        let draw = self.links.draw(index, packet.kind);
         if self.is_cut(from, to) {
             return Err(Blocked::Lost);
         }
         let (mut reorder, mut slow) = (self.packet_faults.reorder, 1);
         if !self.rules.is_empty() {
-            for rule in self.rules_for(from, to, kind, LinkFault::affects_streams) {
+            for rule in self.rules_for(from, to, packet, LinkFault::affects_streams) {
                 match rule.effect {
                     LinkFault::Drop => return Err(Blocked::Lost),
                     LinkFault::Clog => return Err(Blocked::Held),
@@ -70,10 +79,10 @@ impl Network {
         &self,
         from: usize,
         to: usize,
-        kind: Option<usize>,
+        segment: SegmentKind,
     ) -> Result<(), Blocked> {
-        let kind = kind.unwrap_or(self.control);
-        let mut rules = self.rules_for(from, to, kind, LinkFault::affects_streams);
+        let packet = self.packet(segment);
+        let mut rules = self.rules_for(from, to, packet, LinkFault::affects_streams);
         rules.try_for_each(|rule| match rule.effect {
             LinkFault::Drop => Err(Blocked::Lost),
             LinkFault::Clog => Err(Blocked::Held),
@@ -83,33 +92,33 @@ impl Network {
 
     /// Whether random packet faults lose or corrupt a segment that arrives now.
     #[inline]
-    pub fn loses_segment(&mut self, from: usize, to: usize, kind: Option<usize>) -> bool {
+    pub fn loses_segment(&mut self, from: usize, to: usize, segment: SegmentKind) -> bool {
         let has_faults = !self.rules.is_empty() || self.packet_faults != PacketFaults::default();
-        has_faults && !self.is_loopback(from, to) && self.faults_lose_segment(from, to, kind)
+        has_faults && !self.is_loopback(from, to) && self.faults_lose_segment(from, to, segment)
     }
 
     /// The random bits with which a fault has damaged a segment that arrives now, unnoticed by the checksum of TCP.
     #[inline]
-    pub fn damages_segment(&mut self, from: usize, to: usize, kind: usize) -> Option<u64> {
+    pub fn damages_segment(&mut self, from: usize, to: usize, packet: Packet) -> Option<u64> {
         if self.rules.is_empty() {
             return None;
         }
-        let rules = self.rules_for(from, to, kind, LinkFault::affects_streams);
+        let rules = self.rules_for(from, to, packet, LinkFault::affects_streams);
         let chances = rules.filter_map(|rule| match rule.effect {
             LinkFault::PacketFaults(it) => Some(it.corrupt),
             _ => None,
         });
         let chance = chances.max().filter(|it| *it > Chance::default())?;
         let index = self.links.index(from, to);
-        let draw = self.links.draw(index, kind);
+        let draw = self.links.draw(index, packet.kind);
         (draw.also(7).hits(chance) && draw.also(8).below(UNNOTICED_ONE_IN) == 0)
             .then(|| draw.also(9).bits())
     }
 
-    fn faults_lose_segment(&mut self, from: usize, to: usize, kind: Option<usize>) -> bool {
-        let kind = kind.unwrap_or(self.control);
+    fn faults_lose_segment(&mut self, from: usize, to: usize, segment: SegmentKind) -> bool {
+        let packet = self.packet(segment);
         let mut packet_faults = self.packet_faults;
-        for rule in self.rules_for(from, to, kind, LinkFault::affects_streams) {
+        for rule in self.rules_for(from, to, packet, LinkFault::affects_streams) {
             if let LinkFault::PacketFaults(other) = rule.effect {
                 packet_faults = packet_faults.and(other);
             }
@@ -118,7 +127,7 @@ impl Network {
             return false;
         }
         let index = self.links.index(from, to);
-        let draw = self.links.draw(index, kind);
+        let draw = self.links.draw(index, packet.kind);
         draw.also(1).hits(packet_faults.loss) || draw.also(7).hits(packet_faults.corrupt)
     }
 }

@@ -35,6 +35,7 @@ fn arrival_times(network: &mut Network, count: usize) -> Vec<u64> {
 
 fn on_all_links(effect: LinkFault) -> LinkRule {
     LinkRule {
+        port: None,
         from: None,
         to: None,
         kind: None,
@@ -133,6 +134,7 @@ fn arrives(network: &mut Network, from: usize, to: usize, kind: usize) -> bool {
 #[test]
 fn link_rule_applies_to_its_scope_until_it_ends() {
     let rule = |from: Option<usize>, to: Option<usize>, kind| LinkRule {
+        port: None,
         from: from.map(|slot| vec![slot]),
         to: to.map(|slot| vec![slot]),
         kind,
@@ -222,6 +224,7 @@ fn delayed_message_is_overtaken_after_slowdown_ends() {
 #[test]
 fn slow_link_keeps_order_when_slowdown_of_another_link_or_one_kind_ends() {
     let slow = |from, kind| LinkRule {
+        port: None,
         from: Some(vec![from]),
         to: None,
         kind,
@@ -365,7 +368,7 @@ proptest! {
             let [dumb, clever] = networks.each_mut().map(|network| {
                 let now = Time::from_nanos(now);
                 let delivery = network.send(now, from, to, 1, 10);
-                (delivery, network.segment(now, from, to, None, 10), network.is_cut(to, from))
+                (delivery, network.segment(now, from, to, (None, 0), 10), network.is_cut(to, from))
             });
             prop_assert_eq!(dumb, clever);
         }

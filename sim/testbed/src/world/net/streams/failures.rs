@@ -150,15 +150,13 @@ impl Environment<'_> {
         }
     }
 
-    /// Resets the streams from one group to another. Both ends are told, and a random suffix of the segments in flight is
-    /// lost in both directions.
-    pub(crate) fn reset_streams(
-        &mut self,
-        nodes: &mut dyn Processes,
+    /// The streams that one group has opened to another, at this port if one is given.
+    pub(crate) fn streams_between(
+        &self,
         from: &[usize],
         to: &[usize],
-        draw: Draw,
-    ) {
+        port: Option<u16>,
+    ) -> Vec<StreamId> {
         let mut ids = Vec::new();
         for slot in from {
             let opened = self.streams_of(*slot).filter(|(_, it)| it.ends[0] == *slot);
@@ -170,9 +168,8 @@ impl Environment<'_> {
             );
         }
         ids.extend(self.closing_streams(from, to));
-        for id in ids {
-            self.reset_stream(nodes, id, draw);
-        }
+        ids.retain(|id| port.is_none_or(|port| port == self.streams.port(*id)));
+        ids
     }
 
     /// Resets a stream whose push or close was lost with a failed flush, so that the peer sees no gap.
@@ -191,20 +188,14 @@ impl Environment<'_> {
         }
     }
 
-    fn reset_stream(&mut self, nodes: &mut dyn Processes, id: StreamId, draw: Draw) {
+    /// Resets a stream. Both ends are told, and a random suffix of the segments in flight is lost in both directions.
+    pub(crate) fn reset_stream(&mut self, nodes: &mut dyn Processes, id: StreamId, draw: Draw) {
         let opener = self.node_index.slot(id.opener);
         self.debug(opener, format_args!("{id} is reset"));
         for direction in 0..2 {
             let draw = draw.also(u64::from(id.number) << 1 | direction as u64);
             self.reset_direction(nodes, id, direction, draw);
         }
-    }
-
-    /// Whether a node of `from` has opened a stream to a node of `to`.
-    pub(crate) fn has_stream_between(&self, from: &[usize], to: &[usize]) -> bool {
-        let mut streams = from.iter().flat_map(|slot| self.streams_of(*slot));
-        streams.any(|(_, it)| from.contains(&it.ends[0]) && to.contains(&it.ends[1]))
-            || self.closing_streams(from, to).next().is_some()
     }
 
     /// The streams that a process has open.

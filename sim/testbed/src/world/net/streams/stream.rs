@@ -107,10 +107,10 @@ impl QueuedSegment {
     fn arrives(
         &mut self,
         transport: &mut Transport<'_>,
-        from: usize,
-        to: usize,
+        (from, to): (usize, usize),
+        port: u16,
     ) -> Result<bool, Blocked> {
-        let (kind, network) = (self.segment.kind(), &mut *transport.network);
+        let (kind, network) = ((self.segment.kind(), port), &mut *transport.network);
         while self.at <= transport.now {
             if self.was_lost() {
                 network.check_retransmission(from, to, kind)?;
@@ -234,6 +234,8 @@ impl Direction {
 #[derive(Clone)]
 pub(super) struct Stream {
     pub(super) ends: [usize; 2],
+    /// The port to which it was opened; 0 if it has none.
+    pub(super) port: u16,
     pub(super) open: [bool; 2],
     /// Whether the opener knows that the stream is open.
     pub(super) accepted: bool,
@@ -249,7 +251,14 @@ pub struct StreamStall {
     pub to: Vec<usize>,
     /// Whether the direction from the opener stalls, and the direction to the opener.
     pub directions: [bool; 2],
+    /// The port of the streams; none for all.
+    pub port: Option<u16>,
+    /// The only stream, if it is limited to one.
+    pub only: Option<StreamId>,
 }
+
+/// A stream, as faults tell it from others: its id, the slots of its ends, and its port.
+type Route = (StreamId, [usize; 2], u16);
 
 /// Means of a stream to send its segments.
 pub(super) struct Transport<'a> {
@@ -262,13 +271,15 @@ pub(super) struct Transport<'a> {
 impl Transport<'_> {
     /// Whether a fault stalls this direction of a stream.
     #[inline]
-    pub(super) fn is_stalled(&self, ends: [usize; 2], direction: usize) -> bool {
-        !self.stalls.is_empty() && self.is_stalled_between(ends, direction)
+    pub(super) fn is_stalled(&self, route: Route, direction: usize) -> bool {
+        !self.stalls.is_empty() && self.is_stalled_between(route, direction)
     }
 
-    fn is_stalled_between(&self, [from, to]: [usize; 2], direction: usize) -> bool {
+    fn is_stalled_between(&self, (id, [from, to], port): Route, direction: usize) -> bool {
         let stalls_it = |(_, stall): &(_, StreamStall)| {
             stall.directions[direction]
+                && stall.port.is_none_or(|only| only == port)
+                && stall.only.is_none_or(|only| only == id)
                 && stall.from.binary_search(&from).is_ok()
                 && stall.to.binary_search(&to).is_ok()
         };
@@ -282,17 +293,17 @@ impl Transport<'_> {
     #[inline]
     fn send(
         &mut self,
-        ends: [usize; 2],
+        route @ (_, ends, port): Route,
         direction: usize,
         sent_at: Time,
         segment: &Segment,
     ) -> Result<Time, Blocked> {
-        if self.is_stalled(ends, direction) {
+        if self.is_stalled(route, direction) {
             return Err(Blocked::Held);
         }
         let (from, to) = (ends[direction], ends[1 - direction]);
         let (kind, bytes) = (segment.kind(), segment.bytes());
-        self.network.segment(sent_at, from, to, kind, bytes)
+        self.network.segment(sent_at, from, to, (kind, port), bytes)
     }
 }
 
@@ -311,7 +322,7 @@ impl Stream {
         let is_blocked = this.blocked.is_some();
         let mut at = Time::NEVER;
         if !is_blocked {
-            match transport.send(self.ends, direction, sent_at, &segment) {
+            match transport.send((id, self.ends, self.port), direction, sent_at, &segment) {
                 Ok(arrives) => {
                     at = arrives;
                     this.in_flight += 1;
@@ -342,14 +353,14 @@ impl Stream {
     ) -> bool {
         let (from, to) = (self.ends[direction], self.ends[1 - direction]);
         let this = &mut self.directions[direction];
-        let is_stalled = transport.is_stalled(self.ends, direction);
+        let is_stalled = transport.is_stalled((id, self.ends, self.port), direction);
         if is_receiver_dead || is_stalled || transport.network.is_cut(from, to) {
             this.block(match is_stalled {
                 true => Blocked::Held,
                 false => Blocked::Lost,
             });
         } else if let Some(first) = this.segments.front_mut() {
-            match first.arrives(transport, from, to) {
+            match first.arrives(transport, (from, to), self.port) {
                 Ok(true) => return true,
                 Ok(false) => {}
                 Err(reason) => this.block(reason),
@@ -373,7 +384,12 @@ impl Stream {
         this.blocked = None;
         for queued in this.segments.range_mut(this.in_flight..) {
             let sent_at = transport.now.max(queued.sent_at);
-            match transport.send(self.ends, direction, sent_at, &queued.segment) {
+            match transport.send(
+                (id, self.ends, self.port),
+                direction,
+                sent_at,
+                &queued.segment,
+            ) {
                 Ok(arrives) => {
                     queued.at = arrives;
                     queued.timeout = MIN_RTO;
